@@ -100,7 +100,7 @@ func (c *call) begin() (err error) {
 	if err != nil {
 		return endpoint.WithCode(err, endpoint.NoQuorum)
 	}
-	if c.state.Schema() < fsm.AutomaticSchema && !c.spec.ChangesMembers {
+	if c.state.Schema() < fsm.MinSchema && !c.spec.ChangesMembers {
 		c.state, err = c.server.cfg.Operate.AwaitRaise(c.ctx)
 	}
 	return changeError(err)

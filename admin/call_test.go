@@ -247,7 +247,7 @@ func TestTokenIsAcceptedIfItArrivesWhileTheReplicaBecomesReady(t *testing.T) {
 func TestOnlyMembersChangeBeforeTheAutomaticRaise(t *testing.T) {
 	const obstacle = "lb3 is not running"
 	s := startFullServer(t, func(c *Config) {
-		old := newClusterAt(t, fsm.AutomaticSchema-1).state()
+		old := newClusterAt(t, fsm.MinSchema-1).state()
 		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return old, nil }
 		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &Refused{Detail: obstacle} }
 	})
@@ -281,11 +281,11 @@ func TestOnlyMembersChangeBeforeTheAutomaticRaise(t *testing.T) {
 }
 
 func TestChangeContinuesWithTheRaisedState(t *testing.T) {
-	f, waits := newClusterAt(t, fsm.AutomaticSchema-1), 0
+	f, waits := newClusterAt(t, fsm.MinSchema-1), 0
 	a := f.openAPI(t, func(c *Config) {
 		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) {
 			waits++
-			f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.AutomaticSchema})
+			f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.MinSchema})
 			f.addWorker(t, "late", "shop", "localhost", "/shop") // only the raised state has it
 			return f.state(), nil
 		}

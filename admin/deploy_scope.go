@@ -121,9 +121,8 @@ func (s deployScope) checkRollout(r *fsm.Rollout) string {
 	if why := s.checkOwner("rollout", r.Alias+string(r.Path), r.Balancer); why != "" {
 		return why
 	}
-	// New workers can start later, and until the upgrade from 0.8.0 is finalized, a rollback drains
-	// them by name. If such a drain has the host of one
-	// of the balancer's sites, it cannot affect a worker that takes the name in another balancer.
+	// New workers can start later. A rollout for one of the balancer's sites cannot affect a worker that takes
+	// the name in another balancer.
 	site := s.state.SiteAt(r.Alias, r.Path)
 	isOwnSite := r.Path == fsm.TCPPath(s.balancer) || (site != nil && site.Balancer == s.balancer)
 	for _, route := range r.NewWorkers {

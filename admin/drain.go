@@ -50,7 +50,7 @@ type Drain struct {
 	Clients []DrainClient `json:"clients,omitempty"`
 	// Losing lists the worker's versions that stay out of service. Only the release of a worker has it.
 	Losing []LosingVersion `json:"losing,omitempty"`
-	// Returned lists the losing versions that the release of a worker's application has returned to service.
+	// Returned is always absent, because no release returns a losing version to service.
 	Returned []LosingVersion `json:"returned,omitempty"`
 }
 

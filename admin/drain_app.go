@@ -126,16 +126,14 @@ func appCommands(st *fsm.State, op fsm.Op, q *IntentRequest) []fsm.Command {
 	}
 	names, _ := namesOfHold(st, id)
 	for _, name := range names {
-		// Without stored names, each needs its own hold. One that has remained from that time must not fall behind.
+		// Before schema version 10, each name got its own hold. A hold that has remained from that time must not fall behind.
 		own := appHoldOf(st, appid.ID{Host: name, Path: id.Path})
-		if name != fsm.AnyName && (!st.StoresHoldNames() || (own != nil && own.Alias == name)) {
+		if name != fsm.AnyName && own != nil && own.Alias == name {
 			further = append(further, c)
 			further[len(further)-1].Alias = name
 		}
 	}
-	if st.StoresHoldNames() {
-		c.Aliases = names
-	}
+	c.Aliases = names
 	return append([]fsm.Command{c}, further...)
 }
 

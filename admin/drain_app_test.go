@@ -85,8 +85,7 @@ func TestChangeOfAnApplicationIncludesTheHoldsOfEarlierSchemas(t *testing.T) {
 		context string
 		want    string
 	}{
-		"stored names":            {10, nil, fsm.OpHold, "shop.example/shop", "[HOLD shop.example/shop [* www.shop.example]]"},
-		"before the finalization": {9, nil, fsm.OpHold, "shop.example/shop", "[HOLD shop.example/shop [] HOLD www.shop.example/shop []]"},
+		"stored names": {10, nil, fsm.OpHold, "shop.example/shop", "[HOLD shop.example/shop [* www.shop.example]]"},
 		"a drain after a hold of each name": {10, eachName, fsm.OpDrain, "shop.example/shop",
 			"[DRAIN shop.example/shop [* www.shop.example] DRAIN www.shop.example/shop []]"},
 		"a release of each name":      {10, eachName, fsm.OpRelease, "www.shop.example/shop", "[RELEASE www.shop.example/shop [] RELEASE shop.example/shop []]"},

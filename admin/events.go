@@ -91,7 +91,7 @@ func (s *Server) streamEvents(c *call, q *EventsRequest) (Event, error) {
 }
 
 // setHistoryStart tells the client where the history starts, if earlier entries are missing. An
-// event or a comment would change what the CLI of 0.8.0 prints.
+// event or a comment would change the documented stream of events.
 func (s *Server) setHistoryStart(headers http.Header) {
 	start := s.cfg.HistoryStart()
 	if start != nil {

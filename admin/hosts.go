@@ -17,9 +17,8 @@ type Hosts struct {
 
 // Host is a declared or remembered host name, whose requests never reach another site.
 type Host struct {
-	Name       string `json:"name"`           // the host name
-	Registered bool   `json:"registered"`     // a worker has the name as an alias, or belongs to the balancer of one of its sites
-	Kept       bool   `json:"kept,omitempty"` // no worker registers it, but its former workers still serve it; only until the upgrade to 0.9.0 is finalized
+	Name       string `json:"name"`       // the host name
+	Registered bool   `json:"registered"` // a worker has the name as an alias, or belongs to the balancer of one of its sites
 }
 
 // HostSite is a declared site of a host name.

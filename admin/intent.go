@@ -153,7 +153,7 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 		result.setNames(c.state, q.application())
 	}
 	if op == fsm.OpRelease && route != "" {
-		result.setLosingVersions(c.state, route, commands)
+		result.Losing = losingVersions(c.state, route)
 	}
 	return result, nil
 }
@@ -164,9 +164,6 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 		return appCommands(st, op, q)
 	}
 	c := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
-	if op != fsm.OpRelease {
-		c.Alias = cmp.Or(aliasOfRolloutHold(st, &c), c.Alias)
-	}
 	if q.ForZone {
 		c.SetForZone()
 	}
@@ -191,7 +188,7 @@ func (q *IntentRequest) keepEarlier(st *fsm.State, c *fsm.Command) {
 	if c.Op != fsm.OpRelease {
 		q.Reason = cmp.Or(q.Reason, old.Reason)
 	}
-	if c.Op == fsm.OpDrain && st.StoresDrainIdle() {
+	if c.Op == fsm.OpDrain {
 		c.SetIdle(cmp.Or(int64(math.Ceil(q.Idle*1000)), old.Idle))
 	}
 }
@@ -235,7 +232,7 @@ func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *IntentRequ
 	for range syncutil.Every(ctx, time.Second) {
 		now := s.drained(ctx, r, q)
 		idle := now.RequiredIdle()
-		if _, isStored := now.Hold.StoredIdle(); !isStored && q.Idle > 0 { // the upgrade is not finalized
+		if _, isStored := now.Hold.StoredIdle(); !isStored && q.Idle > 0 { // a hold takes precedence over the drain
 			idle = secondsToDuration(q.Idle)
 		}
 		if now.Over(idle) {

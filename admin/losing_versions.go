@@ -10,18 +10,14 @@ import (
 // LosingVersion is an application on a worker that does not have the [live version](deploying.md#the-live-version).
 // No release returns it to service.
 type LosingVersion struct {
-	Context string `json:"context"`           // the context path
-	Alias   string `json:"alias,omitempty"`   // the host name that selects the application, if it needs one
-	Reason  string `json:"reason"`            // why it gets no new sessions, for people
-	Command string `json:"command"`           // the command that returns it to service
-	Drained bool   `json:"drained,omitempty"` // a rollout has drained it, because the upgrade from 0.8.0 is not finalized
+	Context string `json:"context"`         // the context path
+	Alias   string `json:"alias,omitempty"` // the host name that selects the application, if it needs one
+	Reason  string `json:"reason"`          // why it gets no new sessions, for people
+	Command string `json:"command"`         // the command that returns it to service
 }
 
 // losingVersions returns the applications of a registered worker that are not live.
 func losingVersions(st *fsm.State, r fsm.JVMRoute) (list []LosingVersion) {
-	if !st.HasLiveVersions() {
-		return drainedVersions(st, r)
-	}
 	n := st.Node(r)
 	if n == nil {
 		return nil
@@ -35,14 +31,4 @@ func losingVersions(st *fsm.State, r fsm.JVMRoute) (list []LosingVersion) {
 		}
 	}
 	return slices.Compact(list)
-}
-
-// setLosingVersions records which versions of a worker stay out of service after some releases in st.
-func (d *Drain) setLosingVersions(st *fsm.State, r fsm.JVMRoute, releases []fsm.Command) {
-	before := losingVersions(st, r)
-	if before == nil {
-		return
-	}
-	d.Losing = losingVersions(previewAsOperator(st, releases), r)
-	d.Returned = slices.DeleteFunc(before, func(v LosingVersion) bool { return slices.Contains(d.Losing, v) })
 }

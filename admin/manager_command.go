@@ -54,7 +54,7 @@ func (m *manager) execute(ctx context.Context, who string, q query) *managerErro
 	if err == nil && age > 0 { // a stale state could show that there is nothing to do
 		err = errors.New("no quorum has confirmed the state of this replica, so nothing was changed")
 	}
-	if err == nil && st.Schema() < fsm.AutomaticSchema {
+	if err == nil && st.Schema() < fsm.MinSchema {
 		st, err = m.s.cfg.Operate.AwaitRaise(ctx)
 	}
 	if err != nil {
@@ -160,13 +160,25 @@ func (s *Server) domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Comman
 }
 
 // workerCommands returns the commands that apply op to an entire worker. A release also releases the
-// worker's contexts, as enabling a node does in httpd, except for versions that have lost a rollout and their shields.
+// worker's contexts, as enabling a node does in httpd.
 func (s *Server) workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 	out := []fsm.Command{{Op: op, Route: r}}
 	if op != fsm.OpRelease {
 		return out
 	}
 	return append(out, contextReleases(st, r)...)
+}
+
+// contextReleases returns the commands that end the drains and holds of a worker's applications.
+func contextReleases(st *fsm.State, r fsm.JVMRoute) (commands []fsm.Command) {
+	intent := st.Intent(r)
+	if intent == nil {
+		return nil
+	}
+	for _, h := range intent.Contexts { // sorted by path
+		commands = append(commands, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: r, Context: h.Path})
+	}
+	return slices.CompactFunc(commands, func(a, b fsm.Command) bool { return a.Context == b.Context })
 }
 
 // contextCommands returns the commands for contexts of one virtual host.
@@ -204,7 +216,7 @@ func contextCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *manager
 					return nil, refused
 				}
 			}
-			alias := holdAlias(st.EffectiveIntent(n.Route), use.VHost, path)
+			alias := holdAlias(st.Intent(n.Route), use.VHost, path)
 			out = append(out, fsm.Command{Op: op, Route: n.Route, Alias: alias, Context: path})
 		}
 	}

@@ -169,7 +169,7 @@ func TestManagerCommandNeedsAConfirmedState(t *testing.T) {
 
 func TestManagerCommandWaitsForTheAutomaticRaise(t *testing.T) {
 	const obstacle = "lb3 is not running"
-	f := newClusterAt(t, fsm.AutomaticSchema-1)
+	f := newClusterAt(t, fsm.MinSchema-1)
 	a := f.openAPI(t, func(c *Config) {
 		c.Manager = f.managerConfig()
 		c.Manager.CheckNonce = false

@@ -132,9 +132,7 @@ func (m *manager) newContextView(n *fsm.Node, aliases []string, c managerview.Co
 	var requests int64
 	for _, use := range c.Uses {
 		requests += m.Requests(n.Route, use.VHost.ID, c.Path)
-		if hold := use.Context.Hold; hold.IsByRollout() && c.Status != fsm.EffEnabled {
-			v.Note = hold.Reason + ", so only Enable on this context returns it to service"
-		} else if use.Context.NotLive != fsm.HoldNone {
+		if use.Context.NotLive != fsm.HoldNone {
 			v.Note = "not the live version, so Enable does not return it to service; see quorate rollout status"
 		}
 	}

@@ -20,7 +20,7 @@ type Operations struct {
 	Read func(ctx context.Context) (*fsm.State, time.Duration, error)
 	// ReadConfirmed returns the latest state, or an error that explains why no quorum has confirmed it.
 	ReadConfirmed func(ctx context.Context) (*fsm.State, error)
-	// AwaitRaise waits briefly for a state with fsm.AutomaticSchema, or returns a *Refused that names the obstacle.
+	// AwaitRaise waits briefly for a state with fsm.MinSchema, or returns a *Refused that names the obstacle.
 	AwaitRaise func(ctx context.Context) (*fsm.State, error)
 	// Propose appends a command to the Raft log and returns once this replica has applied it.
 	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error)

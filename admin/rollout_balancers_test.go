@@ -23,7 +23,7 @@ func newStagedAPI(t *testing.T, schema uint16) *testAPI {
 }
 
 func TestRolloutLeavesAnotherBalancerAlone(t *testing.T) {
-	a := newStagedAPI(t, fsm.AutomaticSchema)
+	a := newStagedAPI(t, fsm.MinSchema)
 	act := func(action, fields string) reply {
 		return a.call("POST /api/v1/rollouts/"+action, `{"context": "/cart"`+fields+`}`)
 	}
@@ -38,12 +38,12 @@ func TestRolloutLeavesAnotherBalancerAlone(t *testing.T) {
 	act("rollback", "").wantStatus(200)
 	act("finish", `, "balancer": "stage"`).wantStatus(200)
 	for _, route := range []fsm.JVMRoute{"prod-green", "stage-green"} {
-		wantEqual(t, string(route)+" has lost", a.cluster.state().Node(route).Context("", "/cart").Hold.IsByRollout(), true)
+		wantEqual(t, string(route)+" has lost", a.cluster.state().Node(route).Context("", "/cart").NotLive, fsm.HoldDrain)
 	}
 }
 
 func TestRollRecordIsForOneBalancer(t *testing.T) {
-	for _, schema := range []uint16{fsm.AutomaticSchema, fsm.SchemaVersion} {
+	for _, schema := range []uint16{fsm.MinSchema, fsm.SchemaVersion} {
 		a := newStagedAPI(t, schema)
 		start := func(run int, balancer, first, second string) reply {
 			const worker = `{"route": %q, "host": "h", "port": 80, "stage": "pending"}`

@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // RolloutRequest is the body of POST /api/v1/rollouts/start.
@@ -110,7 +109,7 @@ func (q *RolloutRequest) selectApplication(st *fsm.State, r *fsm.Rollout) ([]app
 		return nil, err
 	}
 	limitToSite(st, r, deployments)
-	return deployments, cmp.Or(checkDomainCase(st, r), checkNewWorkers(st, r), checkListedSites(st, r, deployments))
+	return deployments, cmp.Or(checkDomainCase(st, r), checkNewWorkers(st, r))
 }
 
 // selectDeployments returns the deployments of the one application that q names, and sets r.Alias and r.Balancer.
@@ -179,31 +178,13 @@ func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) 
 		limited := *r
 		limited.Alias = host
 		limited.Unnamed = host == ""
-		limited.ByListedNames = limited.Unnamed && st.RoutesExplicitly()
+		limited.ByListedNames = limited.Unnamed
 		isLeftOut := func(d appid.Deployment) bool { return !limited.Covers(r.Balancer, d.Aliases) }
 		if !slices.ContainsFunc(deployments, isLeftOut) {
 			*r = limited
 			return
 		}
 	}
-}
-
-// checkListedSites returns an error if r is for the application without a site name, but would include a site.
-// Until the upgrade is finalized, a stored rollout takes a name such as "shop2" beside "localhost" for that of a machine.
-func checkListedSites(st *fsm.State, r *fsm.Rollout, selected []appid.Deployment) error {
-	if !r.Unnamed {
-		return nil
-	}
-	for _, n := range st.Nodes() {
-		for _, d := range appid.SitesOf(st, n, r.Path) {
-			isSameSite := func(own appid.Deployment) bool { return own.Site == d.Site }
-			if st.DeclaresHost(d.Site) && r.Covers(n.Config.Balancer, d.Aliases) && !slices.ContainsFunc(selected, isSameSite) {
-				return endpoint.Errorf(endpoint.Refused, "the rollout would include %s, which serves the site %s; "+
-					"give that site's workers their own balancer, or an alias such as %s.example", n.Route, d.Site, d.Site).In("context")
-			}
-		}
-	}
-	return nil
 }
 
 // ignoresHosts reports whether every host name reaches all workers in the balancer of r.

@@ -217,29 +217,19 @@ func TestRolloutCanStartOnWorkersThatHaveLost(t *testing.T) {
 	}
 }
 
-func TestRolloutWithoutASiteNameMustNotIncludeAListedSite(t *testing.T) {
-	for name, c := range map[string]struct {
-		schema                      uint16
-		selector, balancer, aliases string
-		want                        endpoint.Code
-	}{
-		"a listed name":              {9, "localhost", "wiki", "localhost shop2", endpoint.Refused},
-		"a machine name":             {9, "localhost", "wiki", "localhost node2", ""},
-		"left out from schema 10 on": {10, "localhost", "wiki", "localhost shop2", ""},
-		"its own balancer":           {9, "localhost", "other", "localhost shop2", ""},
-		"a full name":                {9, "localhost", "wiki", "localhost shop2 shop2.example", ""},
-		"the site's rollout":         {9, "shop2", "wiki", "localhost shop2", ""},
-	} {
-		f := newClusterAt(t, c.schema)
-		f.editSettings(t, func(s *fsm.Settings) {
-			s.Applications = []fsm.Application{{Context: "/wiki", Hosts: []string{"shop2"}}}
-		})
-		f.addWorker(t, "wiki1", "wiki", "localhost", "/wiki")
-		f.addWorker(t, "wiki2", c.balancer, "localhost", "/wiki")
-		st, _ := fsm.Preview(f.state(), fsm.Command{Op: fsm.OpEnable, Route: "wiki2", Aliases: strings.Fields(c.aliases), Contexts: []fsm.Path{"/wiki"}})
-		q := RolloutRequest{Context: "/wiki", Alias: c.selector, To: "green"}
-		_, err := q.rollout(st)
-		wantEqual(t, name, endpoint.CodeOf(err), c.want)
+func TestRolloutWithoutASiteNameLeavesOutAListedSite(t *testing.T) {
+	f := newClusterAt(t, fsm.MinSchema)
+	f.editSettings(t, func(s *fsm.Settings) {
+		s.Applications = []fsm.Application{{Context: "/wiki", Hosts: []string{"shop2"}}}
+	})
+	f.addWorker(t, "wiki1", "wiki", "localhost", "/wiki")
+	f.addWorker(t, "wiki2", "wiki", "localhost", "/wiki")
+	listed := []string{"localhost", "shop2"}
+	st, _ := fsm.Preview(f.state(), fsm.Command{Op: fsm.OpEnable, Route: "wiki2", Aliases: listed, Contexts: []fsm.Path{"/wiki"}})
+	q := RolloutRequest{Context: "/wiki", Alias: "localhost", To: "green"}
+	r, err := q.rollout(st)
+	if err != nil || r.Covers("wiki", listed) || !r.Covers("wiki", listed[:1]) {
+		t.Errorf("got %+v, %v", r, err)
 	}
 }
 

@@ -78,7 +78,7 @@ func TestMoveIsCheckedOnlyBeforeItBegins(t *testing.T) {
 		c.CheckMove = func(*fsm.State, *fsm.Roll) string { return obstacle }
 	}
 	first := fmt.Sprintf(move, 1, 0, "common", "Shop")
-	f := newClusterAt(t, fsm.AutomaticSchema)
+	f := newClusterAt(t, fsm.MinSchema)
 	a := f.openAPI(t, configure)
 	a.call(start, fmt.Sprintf(move, 1, 0, "shop", "shop")).wantRejected(400, "balancer")
 	a.call(start+"?dry_run=true", first).wantStatus(200)

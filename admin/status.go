@@ -394,8 +394,9 @@ type Worker struct {
 	Weight    *Weight        `json:"weight,omitempty"`     // its [weight override](routing.md#weight-override)
 	SlowStart map[string]int `json:"slow_start,omitempty"` // the current weight in percent of each context in [slow start](applications.md#slow-start)
 
-	Fixed         bool   `json:"fixed,omitempty"`          // it is a [static worker](workers.md#static-workers)
-	SessionCookie string `json:"session_cookie,omitempty"` // the affinity cookie that quorate sets for a static worker
+	Fixed          bool   `json:"fixed,omitempty"`           // it is a [static worker](workers.md#static-workers)
+	AffinityCookie string `json:"affinity_cookie,omitempty"` // the cookie that quorate sets for a static worker
+	SessionCookie  string `json:"session_cookie,omitempty"`  // the former name of `affinity_cookie`, which the next release omits
 
 	HasSites bool `json:"has_sites,omitempty"` // its balancer has declared sites, so `shared.use_alias` does not apply to it
 }

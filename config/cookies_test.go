@@ -39,19 +39,6 @@ func TestRemovedSettingsNameTheirRemedy(t *testing.T) {
 	}
 }
 
-// The CLI of 0.8.0 sends affinity_cookie as session_cookie.
-func TestRequestsOfThePreviousCLISetTheAffinityCookie(t *testing.T) {
-	for list, item := range cookieItems {
-		c, err := LoadSent("body", []byte("shared: {"+list+": [{"+item+", session_cookie: A}]}"))
-		if err != nil || !strings.Contains(string(c.SharedText()), "affinity_cookie: A") {
-			t.Errorf("%s: the cookie is not set: %v", list, err)
-		}
-	}
-	if w, err := LoadWorker([]byte(`{"name": "a", "url": "http://h1", "session_cookie": "A"}`)); err != nil || w.AffinityCookie != "A" {
-		t.Errorf("got %v, %v", w, err)
-	}
-}
-
 func TestAffinityCookieMustNotBeTheApplications(t *testing.T) {
 	_, err := LoadShared("q.yaml", []byte("shared: {applications: [{context: /, affinity_cookie: SID, route_cookie: SID}]}"))
 	if err == nil || !strings.Contains(err.Error(), "affinity_cookie: SID: is also the route_cookie") {

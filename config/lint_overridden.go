@@ -17,13 +17,12 @@ type OverriddenRestriction struct {
 	Key      string
 }
 
-// OverriddenRestrictions lists the overridden restrictions of valid rules. inTransition is set for a cluster that still
-// routes like 0.8.0.
-func OverriddenRestrictions(rules []Rule, inTransition bool) (list []OverriddenRestriction) {
+// OverriddenRestrictions lists the overridden restrictions of valid rules.
+func OverriddenRestrictions(rules []Rule) (list []OverriddenRestriction) {
 	if !slices.ContainsFunc(rules, func(r Rule) bool { return r.restrictsAccess() }) {
 		return nil
 	}
-	for x := range shadowedKeys(rules, inTransition) {
+	for x := range shadowedKeys(rules) {
 		if x.opensAccess {
 			list = append(list, OverriddenRestriction{Rule: x.rule, By: x.by, Key: x.key.key})
 		}

@@ -44,16 +44,15 @@ func TestSettingsOfAPassedOverRuleAreShadowed(t *testing.T) {
 func TestRouteHidesARejectionUnlessBothNameABalancer(t *testing.T) {
 	const named, negated = "{field: registered_balancer, equals: api}", "{field: registered_balancer, equals: api, not: true}"
 	for _, c := range []struct {
-		route, condition       string
-		inTransition, isHidden bool
+		route, condition string
+		isHidden         bool
 	}{
-		{"{action: route, balancer: api}", named, false, false},
-		{"{action: route, balancer: api}", named, true, true},
-		{"{action: route, balancer: api}", negated, false, true},
-		{"{action: route}", named, false, true},
+		{"{action: route, balancer: api}", named, false},
+		{"{action: route, balancer: api}", negated, true},
+		{"{action: route}", named, true},
 	} {
 		cfg := loadRules(t, c.route+", {when: ["+c.condition+"], action: reject}")
-		got := OverriddenRestrictions(cfg.Shared.Rules, c.inTransition)
+		got := OverriddenRestrictions(cfg.Shared.Rules)
 		if slices.Equal(got, []OverriddenRestriction{{Rule: 1, By: 0, Key: "action"}}) != c.isHidden {
 			t.Errorf("%+v: got %v", c, got)
 		}
@@ -68,7 +67,7 @@ func TestEarlierAllowlistOverridesOnlyIfItAdmitsMoreClients(t *testing.T) {
 		"10.0.0.0/8": true, "10.1.0.0/16": true, "all": true, "10.0.0.0/16": false, "10.0.0.0/24": false, "10.0.0.1": false,
 	} {
 		cfg := loadRules(t, "{allow_clients: ["+earlier+"]}, {path_prefix: /admin, allow_clients: [10.0.0.0/16]}")
-		if got := OverriddenRestrictions(cfg.Shared.Rules, false); (len(got) > 0) != isOverridden {
+		if got := OverriddenRestrictions(cfg.Shared.Rules); (len(got) > 0) != isOverridden {
 			t.Errorf("%s: got %v", earlier, got)
 		}
 	}

@@ -293,11 +293,6 @@ func (l *loader) decodeSection(v reflect.Value, path string, n *yaml.Node) {
 	first := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]
-		if l.sent && name.Value == "session_cookie" {
-			// The CLI of 0.8.0 sends this name even if its user has written affinity_cookie, and it must
-			// work during a rolling upgrade.
-			name.Value = "affinity_cookie"
-		}
 		at := l.linePosition(name.Line, name.Column)
 		at.text = nodeText(value)
 		key := joinPath(path, nodeText(name))

@@ -15,9 +15,6 @@ const holdNamesSchema = 10
 // application, such as an IP address.
 const AnyName = "*"
 
-// StoresHoldNames reports whether the schema version of s stores the other names of an AppHold.
-func (s *State) StoresHoldNames() bool { return s.Schema() >= holdNamesSchema }
-
 // OtherNames returns the sorted host names that h covers in addition to its Alias.
 func (h *AppHold) OtherNames() []string {
 	if h.otherNames == "" {
@@ -33,7 +30,7 @@ func joinHoldNames(names []string) string {
 
 // holdNamesOf returns the other names that a drain or hold on all workers stores.
 func (s *State) holdNamesOf(c *Command) []string {
-	if !s.StoresHoldNames() || !s.targetsAllWorkers(c) || c.Alias == "" {
+	if s.Schema() < holdNamesSchema || !s.targetsAllWorkers(c) || c.Alias == "" {
 		return nil
 	}
 	return c.Aliases

@@ -58,14 +58,13 @@ func TestCookieDomainAwaitsSchema9(t *testing.T) {
 	mustAccept(t, raisedState(t, 9), c)
 }
 
-// A state that awaits the automatic upgrade names the operator's command too, because that upgrade is not enough.
-func TestWaitWorkerOfAnApplicationAwaitsFinalization(t *testing.T) {
+func TestWaitWorkerOfAnApplicationAwaitsSchema10(t *testing.T) {
 	settings := DefaultSettings()
 	settings.Applications = []Application{{Context: "/", WaitWorker: new(5)}}
 	c := Command{Op: OpSettings, Settings: &settings}
 	for _, schema := range []uint16{1, 8, 9} {
 		why := raisedState(t, schema).NotYet(&c)
-		if !strings.Contains(why, "applications[0].wait_worker") || !strings.HasSuffix(why, finalizeAdvice) {
+		if why != notRaisedYet {
 			t.Errorf("in schema version %d: %q", schema, why)
 		}
 	}

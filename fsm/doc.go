@@ -31,7 +31,7 @@
 // old behaviour remains permanently, so that old logs replay to the same states. A binary that
 // encounters an unsupported version returns [ErrSchema] and must stop.
 //
-// A running cluster has at least [AutomaticSchema]. Only Apply, the codecs, [State.NotYet] and the
+// A running cluster has at least [MinSchema]. Only Apply, the codecs, [State.NotYet] and the
 // readers of backups and archives support earlier versions. A function that the newest version does
 // not need is retired: it moves to a file named legacy_*.go, and a test keeps new code from using it.
 //

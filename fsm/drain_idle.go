@@ -14,9 +14,6 @@ const drainIdleSchema = 10
 // version 10. With 0, the session timeouts of the applications apply.
 func (c *Command) SetIdle(ms int64) { c.marks.idle = ms }
 
-// StoresDrainIdle reports whether the schema version of s accepts Command.SetIdle.
-func (s *State) StoresDrainIdle() bool { return s.Schema() >= drainIdleSchema }
-
 // HoldReplacedBy returns the stored drain or hold that has the same target as c, or the zero Hold.
 func (s *State) HoldReplacedBy(c *Command) Hold {
 	if s.targetsAllWorkers(c) {

@@ -112,7 +112,7 @@ func TestFinalizingRemembersHosts(t *testing.T) {
 func TestRestoreOnlyAddsHosts(t *testing.T) {
 	const script = "UP w1 a /; UP w2 b /; UP w3 c /; EXPIRE w2; LEAVE w3"
 	noneRuns := func(JVMRoute) bool { return false }
-	now := runOutageScript(t, raisedState(t, AutomaticSchema), "UP w4 d /")
+	now := finalized(runOutageScript(t, raisedState(t, 9), "UP w4 d /"))
 	for version, want := range map[uint16]string{5: "a b d", 6: "a b c d"} {
 		plan := now.PlanRestore(runOutageScript(t, raisedState(t, version), script), noneRuns)
 		checkHosts(t, mustAccept(t, now, plan.Commands...), want)

@@ -9,7 +9,7 @@ import (
 func wantLoss(t *testing.T, s *State, w JVMRoute, by, reason string) {
 	t.Helper()
 	got := ""
-	for _, h := range s.LosingHolds(w) {
+	for _, h := range s.losingHolds(w) {
 		got += h.Hold.Reason
 	}
 	if h := s.Node(w).Context("", "/shop").Hold; h.By != by || got != reason {
@@ -63,4 +63,12 @@ func TestRestoreKeepsTheHiddenLossOfALaterRollout(t *testing.T) {
 
 	redeployed := mustAccept(t, mustAccept(t, lost, startOnWorkers("green1")), deployCommands("green1")...)
 	wantLoss(t, restoreFrom(t, redeployed, lost), "green1", "ops", "")
+}
+
+// losingHolds returns the drains and holds that keep versions that have lost a rollout out of service on a
+// worker, sorted by path. Unlike EffectiveIntent, it includes those that an operator's own hold hides.
+func (s *State) losingHolds(route JVMRoute) []ContextHold {
+	i := s.copyIntent(route)
+	i.Contexts = i.rolloutHolds()
+	return s.withDerivedHolds(i).Contexts
 }

@@ -3,8 +3,8 @@ package fsm
 import "testing"
 
 func TestFinalizationKeepsAbsentLosersOut(t *testing.T) {
-	byDomain := release(t, deployment(t, AutomaticSchema, "blue1", "blue2"), "green1")
-	byName := act(t, mustAccept(t, deployment(t, AutomaticSchema, "blue1", "blue2", "green1"), startToWorkers("green1")),
+	byDomain := release(t, deployment(t, 9, "blue1", "blue2"), "green1")
+	byName := act(t, mustAccept(t, deployment(t, 9, "blue1", "blue2", "green1"), startToWorkers("green1")),
 		RolloutPromote, RolloutPromote, RolloutFinish)
 	for _, s := range []*State{byDomain, byName} {
 		s = mustAccept(t, depart(t, s, "blue2"), Command{Op: OpSchema, Version: SchemaVersion})
@@ -20,7 +20,7 @@ func TestFinalizationKeepsAbsentLosersOut(t *testing.T) {
 }
 
 func TestFinalizationLeavesAWorkerThatAwaitsItsDeploymentToTheOperator(t *testing.T) {
-	s := mustAccept(t, release(t, deployment(t, AutomaticSchema, "blue1"), "green1"), startCommand("blue"))
+	s := mustAccept(t, release(t, deployment(t, 9, "blue1"), "green1"), startCommand("blue"))
 	s = mustAccept(t, s, Command{Op: OpSchema, Version: SchemaVersion})
 	wantDrained(t, mustAccept(t, s, deployCommands("blue1")...), "blue1")
 	wantDrained(t, mustAccept(t, s, Command{Op: OpRelease, Origin: FromOperator, Route: "blue1", Context: "/shop"}))

@@ -110,23 +110,6 @@ func (n *Node) hasHeldContext() bool {
 	})
 }
 
-// LosingAliases returns an alias, which can be "", for each application at p in a balancer whose version on a
-// worker has lost a rollout. The worker can have been removed recently.
-func (s *State) LosingAliases(route JVMRoute, balancer string, p Path) (aliases []string) {
-	for _, h := range s.Intent(route).rolloutHolds() {
-		if h.Path == p {
-			aliases = append(aliases, h.Alias)
-		}
-	}
-	domain, isKnown := s.domainOf(route)
-	for _, d := range s.lostDomainsAt(p, domain) {
-		if isKnown && d.balancer == balancer {
-			aliases = append(aliases, d.alias)
-		}
-	}
-	return aliases
-}
-
 // withdrawLosers takes the version that has lost r out of service. hasEnded is set if r is about to be deleted.
 func (t applier) withdrawLosers(r *Rollout, hasEnded bool) {
 	t.recordVersions(r)
@@ -239,12 +222,4 @@ func (t applier) derivedHold(n *Node) Hold {
 		return Hold{}
 	}
 	return lost[0].hold(lost[0].since)
-}
-
-// LosingHolds returns the drains and holds that keep versions that have lost a rollout out of service on a
-// worker, sorted by path. Unlike EffectiveIntent, it includes those that an operator's own hold hides.
-func (s *State) LosingHolds(route JVMRoute) []ContextHold {
-	i := s.copyIntent(route)
-	i.Contexts = i.rolloutHolds()
-	return s.withDerivedHolds(i).Contexts
 }

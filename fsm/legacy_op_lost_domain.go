@@ -213,33 +213,3 @@ func (c *siteChange) moveLostDomains() (orphan string) {
 	}
 	return ""
 }
-
-// dropOutdatedLostDomains deletes the lost domains that had returned to service by the time of the backup. The
-// restore of an older backup leaves such records, which would drain the version that this one has in service.
-func (r *restorePlanner) dropOutdatedLostDomains() {
-	if r.backup.Schema() < derivedSchema { // such a backup has no lost domains
-		return
-	}
-	for _, d := range slices.Clone(r.state.lostDomains) {
-		_, isInBackup := r.backup.findLostDomain(d)
-		if isInBackup || d.since >= r.backup.Time() || r.hasLaterRelease(d.scope) {
-			continue
-		}
-		what := "release of the " + d.String() + r.state.balancerNote(d.scope)
-		r.skipIf(what, r.add(Command{Op: opLostDomain, payload: &lostDomain{scope: d.scope, domain: d.domain}}))
-	}
-}
-
-// restoreLostDomains adds the lost domains that the state lacks.
-func (r *restorePlanner) restoreLostDomains() {
-	for _, d := range r.backup.lostDomains {
-		what := d.String() + r.backup.balancerNote(d.scope)
-		switch _, exists := r.state.findLostDomain(d); {
-		case exists:
-		case r.hasLaterRelease(d.scope):
-			r.skipIf(what, laterRelease)
-		default:
-			r.skipIf(what, r.add(Command{Op: opLostDomain, payload: d}))
-		}
-	}
-}

@@ -47,7 +47,7 @@ func statusOf(s *fsm.State, n *fsm.Node, v *fsm.VHost, c *fsm.Context) fsm.Effec
 func TestFinalizationGivesNewSessionsToTheSameWorkers(t *testing.T) {
 	t.Parallel()
 	losers := 0
-	visitRandomStates(t, fsm.AutomaticSchema, 100, func(where string, before *fsm.State) {
+	visitRandomStates(t, 9, 100, func(where string, before *fsm.State) {
 		after, _ := fsm.Preview(before, fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 		for _, old := range before.Nodes() {
 			n := after.Node(old.Route)

@@ -144,7 +144,7 @@ func TestRestoreKeepsTheMoreRecentLiveVersion(t *testing.T) {
 		plan := s.PlanRestore(backup, func(JVMRoute) bool { return true })
 		return mustAccept(t, s, plan.Commands...), strings.Join(append(plan.Changes, plan.Skipped...), "\n")
 	}
-	for _, schema := range []uint16{versionsSchema, AutomaticSchema, SchemaVersion} {
+	for _, schema := range []uint16{versionsSchema, 9, SchemaVersion} {
 		green := release(t, deployment(t, schema, "blue1"), "green1")
 		fresh := deployment(t, SchemaVersion, "blue1", "green1")
 		s, report := restore(fresh, green)

@@ -122,7 +122,7 @@ func TestOutagesSurviveSnapshotRestoreAndPseudonyms(t *testing.T) {
 		t.Fatalf("snapshot: %v", err)
 	}
 
-	s := runOutageScript(t, raisedState(t, AutomaticSchema), "UP w2 a /old; EXPIRE w2; UP w3 a /shop")
+	s := runOutageScript(t, raisedState(t, MinSchema), "UP w2 a /old; EXPIRE w2; UP w3 a /shop")
 	s, _ = mustApply(t, s, Entry{Schema: s.Schema(), Time: s.Time(), Commands: restoreCommands(s, backup)})
 	if got, rest := describeOutages(s), restoreCommands(s, backup); got != "a/shop a/wiki" || len(rest) > 0 {
 		t.Errorf("after the restore: outages %q, %d commands remain", got, len(rest))
@@ -141,7 +141,7 @@ func TestOutagesSurviveSnapshotRestoreAndPseudonyms(t *testing.T) {
 }
 
 func TestPseudonymizedLogRestoresTheSameOutage(t *testing.T) {
-	backup, before := runOutageScript(t, raisedState(t, 4), "UP w1 a /shop; EXPIRE w1"), raisedState(t, AutomaticSchema)
+	backup, before := runOutageScript(t, raisedState(t, 4), "UP w1 a /shop; EXPIRE w1"), raisedState(t, MinSchema)
 	names := Names(func(_, name string) string { return strings.Repeat("x", len(name)) })
 	e := Entry{Schema: before.Schema(), Time: backup.Time(), Commands: restoreCommands(before, backup)}
 	after, _ := mustApply(t, before, e)

@@ -27,7 +27,7 @@ type Restore struct {
 	Refusal  string    // why nothing can be restored: the backup's records depend on sites that the state refuses
 }
 
-// PlanRestore plans the restore of a backup into s, which must have at least AutomaticSchema. The backup
+// PlanRestore plans the restore of a backup into s, which must have at least MinSchema. The backup
 // can have any schema version. The isRunning callback reports whether a registered worker is running.
 func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restore {
 	backup = s.withLiveVersions(withLostDomains(backup))
@@ -61,8 +61,6 @@ func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restor
 	r.restoreACME()
 	r.restoreRollouts()
 	r.restoreLiveVersions()
-	r.dropOutdatedLostDomains()
-	r.restoreLostDomains()
 	r.skipTokens()
 	addedHosts := r.restoreHosts()
 	r.Changes = append(describeChanges(s, r.state), addedHosts...)

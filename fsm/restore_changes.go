@@ -18,16 +18,6 @@ func describeChanges(before, after *State) (lines []string) {
 			lines = append(lines, "+ "+after.describeRollout(r)+"  "+r.String())
 		}
 	}
-	for _, d := range before.lostDomains {
-		if _, remains := after.findLostDomain(d); !remains {
-			lines = append(lines, "- "+d.String()+before.balancerNote(d.scope))
-		}
-	}
-	for _, d := range after.lostDomains {
-		if _, existed := before.findLostDomain(d); !existed {
-			lines = append(lines, "+ "+d.String()+after.balancerNote(d.scope))
-		}
-	}
 	return slices.Concat(lines, describeLiveVersionChanges(before, after), describeWorkerChanges(before, after), describeHoldChanges(before, after),
 		describeOutagesOnlyIn(before, after, "-"), describeOutagesOnlyIn(after, before, "+"), describeDeletedACME(before, after))
 }

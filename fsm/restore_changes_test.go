@@ -6,7 +6,7 @@ import (
 )
 
 func TestRestoreListsEachChangeOnce(t *testing.T) {
-	base := deployment(t, AutomaticSchema, "blue1", "green1")
+	base := deployment(t, MinSchema, "blue1", "green1")
 	for name, c := range map[string]struct {
 		backup, now []Command
 		want        []string
@@ -35,11 +35,11 @@ func TestRestoreListsEachChangeOnce(t *testing.T) {
 }
 
 func TestRestoreReportsARolloutThatHasMovedOn(t *testing.T) {
-	backup := mustAccept(t, deployment(t, AutomaticSchema, "blue1", "green1"), startCommand("green"))
+	backup := mustAccept(t, deployment(t, MinSchema, "blue1", "green1"), startCommand("green"))
 	for now, want := range map[*State][]string{
-		act(t, backup, RolloutPause):                                          nil,
-		act(t, backup, RolloutPromote):                                        {"rollout of /shop: the current rollout stays running at 5% to green"},
-		mustAccept(t, act(t, backup, RolloutRollBack), startCommand("green")): {"rollout of /shop: the current rollout stays running at 0% to green"},
+		act(t, backup, RolloutPause):   nil,
+		act(t, backup, RolloutPromote): {"rollout of /shop: the current rollout stays running at 5% to green"},
+		mustAccept(t, act(t, backup, RolloutRollBack), append(deployCommands("green1"), startCommand("green"))...): {"rollout of /shop: the current rollout stays running at 0% to green"},
 	} {
 		if got := now.PlanRestore(backup, func(JVMRoute) bool { return true }).Skipped; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)

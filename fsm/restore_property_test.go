@@ -128,7 +128,7 @@ func balancerAfterRestore(now, next *State, name string, running map[JVMRoute]bo
 
 // The invariant of Restore holds for any two states and any set of running workers.
 func TestRestoreInvariant(t *testing.T) {
-	for _, version := range []uint16{AutomaticSchema, SchemaVersion} {
+	for _, version := range []uint16{MinSchema, SchemaVersion} {
 		t.Run(fmt.Sprint("schema", version), func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
 				limited := rapid.Bool().Draw(r, "limited")

@@ -27,7 +27,7 @@ func TestRestoreSkipsOnlyTheRolloutsOfALaterRelease(t *testing.T) {
 		"another path":           {[]string{""}, loserDrain("w1", "", "/wiki"), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			empty := raisedState(t, AutomaticSchema)
+			empty := raisedState(t, MinSchema)
 			backup := empty
 			for _, alias := range c.aliases {
 				start := startCommand("green")
@@ -49,7 +49,7 @@ func TestLaterReleasesAreThoseThatTheBackupCannotKnow(t *testing.T) {
 }
 
 func TestRestoreKeepsOtherHoldsBesideALaterRolloutDrain(t *testing.T) {
-	s := mustAccept(t, deployment(t, AutomaticSchema, "blue1"), enableCommand("blue1", "/wiki", "localhost"))
+	s := mustAccept(t, deployment(t, MinSchema, "blue1"), enableCommand("blue1", "/wiki", "localhost"))
 	wiki, site := onShop(OpHold, "blue1"), onShop(OpHold, "blue1")
 	wiki.Context, site.Alias = "/wiki", "localhost"
 	backup := mustAccept(t, s, wiki, site)
@@ -63,15 +63,11 @@ func TestNewerBackupReturnsTheDomainThatAnOlderOneHasDrained(t *testing.T) {
 	for _, schema := range []uint16{7, 8} {
 		older := release(t, deployment(t, schema, "blue1"), "green1")
 		newer := release(t, older, "blue1")
-		wantDrained(t, restoreFrom(t, newer, older), "green1") // a later loss stays
+		wantDrained(t, restoreFrom(t, finalized(newer), older), "green1") // a later loss stays
 
-		s := restoreFrom(t, mustAccept(t, newer, onShop(OpRelease, "green1")), older)
+		s := restoreFrom(t, finalized(mustAccept(t, newer, onShop(OpRelease, "green1"))), older)
 		wantDrained(t, s, "blue1")
 		wantDrained(t, restoreFrom(t, s, older), "blue1")
 		wantDrained(t, restoreFrom(t, s, newer), "green1")
-		want := []string{"- losing domain blue of /shop", "+ losing domain green of /shop"}
-		if got := describeChanges(s, restoreFrom(t, s, newer)); !slices.Equal(got, want) {
-			t.Errorf("the changes are %q, want %q", got, want)
-		}
 	}
 }

@@ -25,7 +25,7 @@ func TestRestorePreservesRunningWorkers(t *testing.T) {
 	for _, route := range []JVMRoute{"moved", "renamed"} {
 		then, _ = mustApply(t, then, Entry{Schema: 1, Time: then.Time(), Commands: []Command{{Op: OpHold, Origin: FromOperator, Route: route, By: "ops"}}})
 	}
-	now := register(register(register(raisedState(t, AutomaticSchema), "moved", 9001, "/a", "/b"), "young", 9002, "/c"), "same", 8003, "/a")
+	now := register(register(register(raisedState(t, MinSchema), "moved", 9001, "/a", "/b"), "young", 9002, "/c"), "same", 8003, "/a")
 	lives := func(r JVMRoute) bool { return r != "gone" && r != "renamed" }
 	cmds := now.PlanRestore(then, lives).Commands
 	for i := range cmds {
@@ -51,7 +51,7 @@ func TestRestorePreservesRunningWorkers(t *testing.T) {
 // Restoring a schema version 1 backup does not restore the lower default limits of that version.
 func TestRestoreIgnoresSchema1DefaultLimits(t *testing.T) {
 	settings := DefaultSettings()
-	now, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: AutomaticSchema, Settings: &settings}}})
+	now, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: MinSchema, Settings: &settings}}})
 	if cmds := restoreCommands(now, New()); len(cmds) > 0 {
 		t.Errorf("%+v", *cmds[0].Settings)
 	}
@@ -115,7 +115,7 @@ func startWorker(route JVMRoute, domain, cookie string) []Command {
 // forRecentSchemas runs a test in each schema version that a running cluster can have. The restore
 // callback treats all registered workers as running, and expects that nothing is skipped.
 func forRecentSchemas(t *testing.T, test func(t *testing.T, empty *State, restore func(now, backup *State, changes ...string) *State)) {
-	for _, version := range []uint16{AutomaticSchema, SchemaVersion} {
+	for _, version := range []uint16{MinSchema, SchemaVersion} {
 		t.Run(fmt.Sprint("schema", version), func(t *testing.T) {
 			test(t, raisedState(t, version), func(now, backup *State, changes ...string) *State {
 				t.Helper()

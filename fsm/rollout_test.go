@@ -257,7 +257,7 @@ func TestLaterRolloutContinuesTheConvertedRecordOfAnUnnamedApplication(t *testin
 			}
 		}
 	}
-	old := mustAccept(t, deployment(t, AutomaticSchema, "blue1", "green1"), start("green", false))
+	old := mustAccept(t, deployment(t, 9, "blue1", "green1"), start("green", false))
 	old = act(t, old, RolloutPromote, RolloutPromote, RolloutFinish)
 	started := mustAccept(t, mustAccept(t, old, Command{Op: OpSchema, Version: SchemaVersion}), start("blue", true))
 	wantOnlyLive("rolled back", act(t, started, RolloutPromote, RolloutRollBack, RolloutFinish), "green1")

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"strings"
 )
 
@@ -45,13 +44,13 @@ func (c *Command) unsupportedField(version uint16) string {
 	return ""
 }
 
-// notRaisedYet is the result of NotYet for a command that needs at most AutomaticSchema.
+// notRaisedYet is the result of NotYet for a command that needs at most MinSchema.
 const notRaisedYet = "the cluster has not yet upgraded its log schema, which it does once all replicas are running and upgraded"
 
 // NotYet returns the reason why c must wait for a later schema version, or "" if c can be encoded in
 // that of s, and has its intended effect there.
 func (s *State) NotYet(c *Command) string {
-	if why := cmp.Or(s.headerPatternNotYet(c.Settings), s.responsesNotYet(c.Settings), c.unsupportedField(max(s.Schema(), AutomaticSchema))); why != "" {
+	if why := c.unsupportedField(max(s.Schema(), MinSchema)); why != "" {
 		return strings.TrimSuffix(why, upgradeAdvice) + finalizeAdvice
 	}
 	if c.unsupportedField(s.Schema()) != "" || c.isMisreadIn(s.Schema()) {

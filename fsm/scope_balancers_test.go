@@ -145,12 +145,12 @@ func TestDeploymentsOfSchema7SurviveFinalization(t *testing.T) {
 }
 
 func TestRestoreKeepsBalancersApart(t *testing.T) {
-	backup := winIn(t, stages(t, AutomaticSchema), "prod")
+	backup := winIn(t, stages(t, 9), "prod")
 	s := mustAccept(t, backup, onShop(OpRelease, "prod-blue"))
-	s = restoreFrom(t, winIn(t, s, "stage"), backup)
+	s = restoreFrom(t, finalized(winIn(t, s, "stage")), backup)
 	wantDrained(t, s, "prod-blue", "stage-blue")
 
-	wantDrained(t, restoreFrom(t, raisedState(t, AutomaticSchema), s), "prod-blue", "stage-blue")
+	wantDrained(t, restoreFrom(t, raisedState(t, MinSchema), s), "prod-blue", "stage-blue")
 }
 
 func TestEndOfARollIsRepeatableBesideAnotherBalancer(t *testing.T) {

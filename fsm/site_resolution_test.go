@@ -253,7 +253,7 @@ func TestSitesNeverChangeARegistration(t *testing.T) {
 		if err != nil || read.Hash() != s.HashFromNothing() || describe(read.Node("w1")) != describe(s.Node("w1")) {
 			t.Fatalf("seed %d: the snapshot differs: %v", seed, err)
 		}
-		empty := raisedState(t, AutomaticSchema)
+		empty := raisedState(t, MinSchema)
 		restored := empty.PreviewAll(empty.PlanRestore(s, func(JVMRoute) bool { return false }).Commands)
 		if !sameWorker(restored.registeredNode("w1"), s.registeredNode("w1")) {
 			t.Fatalf("seed %d: the restore differs", seed)

@@ -10,11 +10,10 @@ import (
 // in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
 const SchemaVersion uint16 = 11
 
-// AutomaticSchema is the schema version of the previous release. A cluster with older data raises it to
-// this version when it starts, so only Apply, the codecs and the readers of backups and archives
-// support earlier ones. Later versions need an operator's command, because that step rules out a return
-// to the previous release.
-const AutomaticSchema uint16 = 9
+// MinSchema is the lowest schema version with which a cluster serves, that of the previous release. Only Apply,
+// the codecs and the readers of backups and archives support earlier ones. The version of an existing cluster
+// rises only by an operator's command, because that step rules out a return to the release that it ran before.
+const MinSchema uint16 = 10
 
 // A State is the result of applying a prefix of the log. It is immutable: Apply returns a new State
 // that shares the unchanged records with the old one, so readers can retain it and need no lock.

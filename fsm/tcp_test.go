@@ -35,7 +35,7 @@ func checkIsTCPWorker(t *testing.T, n *Node) {
 func TestTCPWorkerWaitsForSchema10(t *testing.T) {
 	s := raisedState(t, 9)
 	config := tcpWorkerCommands("t1", "git")[0]
-	if why := s.NotYet(&config); !strings.Contains(why, "quorate upgrade finalize") {
+	if why := s.NotYet(&config); why != notRaisedYet {
 		t.Errorf("got %q", why)
 	}
 	if _, r := Preview(s, config); r.Code == OK {
@@ -143,9 +143,6 @@ func TestCopiesOfTheStateKeepATCPWorker(t *testing.T) {
 	}
 	isRunning := func(JVMRoute) bool { return false }
 	checkIsTCPWorker(t, mustAccept(t, empty, empty.PlanRestore(backup, isRunning).Commands...).Node("t1"))
-	if skipped := raisedState(t, 9).PlanRestore(backup, isRunning).Skipped; len(skipped) != 1 || !strings.Contains(skipped[0], "TCP workers are new") {
-		t.Errorf("a restore into schema 9 skips %q", skipped)
-	}
 
 	names := func(kind, old string) string {
 		return strings.NewReplacer("git", kind+"1", "localhost", "host1").Replace(old)

@@ -51,7 +51,7 @@ func runsSameApplication(st *fsm.State, worker, owner *fsm.Node, c believedConte
 		if x.path != c.path || x.status == fsm.Stopped {
 			return false
 		}
-		if st.RoutesExplicitly() && st.Settings().UseAlias == "false" {
+		if st.Settings().UseAlias == "false" {
 			return true
 		}
 		x.aliases = st.DistinctAliases(x.aliases, worker.Route)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestKeepBalancerLeavesSettingsUnchanged(t *testing.T) {
-	for _, schema := range []uint16{fsm.AutomaticSchema, fsm.SchemaVersion} {
+	for _, schema := range []uint16{fsm.MinSchema, fsm.SchemaVersion} {
 		r := newTestServer(t, func(r *testServer, _ *Config) {
 			r.state, _, _ = fsm.Apply(fsm.New(), fsm.Entry{Schema: schema, Commands: []fsm.Command{{Op: fsm.OpSchema, Version: schema}}})
 			r.propose = func(_ context.Context, c fsm.Command) (fsm.Result, error) {

@@ -193,18 +193,15 @@ func writeInfoXML(w io.Writer, nodes []*fsm.Node, counted []Counters) {
 	io.WriteString(w, "</Contexts></Info>")
 }
 
-// eachAlias calls visit for each alias in the order of INFO, numbered from 0. It omits the names that a worker
-// only keeps, because the Java client removes a registration whose aliases differ from its own.
+// eachAlias calls visit for each alias in the order of INFO, numbered from 0.
 func eachAlias(nodes []*fsm.Node, visit func(row int, n *fsm.Node, v *fsm.VHost, alias string)) {
 	row := 0
 	for _, n := range nodes {
 		n = n.AsRegistered()
 		for i := range n.VHosts {
 			for _, a := range n.VHosts[i].Aliases {
-				if !n.KeepsHost(a) {
-					visit(row, n, &n.VHosts[i], a)
-					row++
-				}
+				visit(row, n, &n.VHosts[i], a)
+				row++
 			}
 		}
 	}

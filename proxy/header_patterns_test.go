@@ -23,29 +23,6 @@ func TestHeadersAreRemovedByPatternInEveryProtocol(t *testing.T) {
 	}
 }
 
-// Replicas of release 0.8.0 take a pattern literally, so this one must too until none of them can return.
-func TestStoredHeaderPatternStartsWithSchema10(t *testing.T) {
-	r := startProxy(t, nil)
-	w := startWorker(t, respondWith("HTTP/1.1 200 OK\r\nX-B3-Flags: 1\r\nContent-Length: 0\r\n\r\n"))
-	r.register("w1", w)
-	settings := *r.state.Settings()
-	changes := fsm.HeaderChanges{Remove: []string{"X-B3-*"}}
-	settings.Rules = []fsm.Rule{{RequestHeaders: changes, ResponseHeaders: changes}}
-	r.apply(fsm.Command{Op: fsm.OpSchema, Version: 9}, fsm.Command{Op: fsm.OpSettings, By: "ops", Settings: &settings})
-	check := func(want string) {
-		t.Helper()
-		response := r.do("GET / HTTP/1.1\r\nHost: localhost\r\nX-B3-Flags: 1\r\n\r\n")
-		requests := w.requests()
-		sent, received := requests[len(requests)-1].header("X-B3-Flags"), response.Header.Get("X-B3-Flags")
-		if sent != want || received != want {
-			t.Errorf("schema %d: the request has %q and the response %q, want %q", r.state.Schema(), sent, received, want)
-		}
-	}
-	check("1")
-	r.apply(fsm.Command{Op: fsm.OpSchema, Version: 10})
-	check("")
-}
-
 func TestHeaderPatternLeavesOwnErrorsUncacheable(t *testing.T) {
 	r := startProxy(t, nil)
 	want := r.get("/").Header.Get("Cache-Control")

@@ -52,7 +52,7 @@ func startProxyWithLinger(t testing.TB, linger time.Duration, change func(*Confi
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &rig{t: t, addr: l.Addr().String(), state: fsm.New(), clock: 1, logs: &logBuffer{}}
+	r := &rig{t: t, addr: l.Addr().String(), state: newestState(), clock: 1, logs: &logBuffer{}}
 	c := Config{
 		Name:      "lb1",
 		Listeners: []Listener{{Listener: l}},
@@ -465,4 +465,10 @@ func (r *rig) wantLoggedOnce(t testing.TB, text string) {
 	if logs := r.logs.String(); strings.Count(logs, text) != 1 {
 		t.Errorf("want one line with %s in\n%s", text, logs)
 	}
+}
+
+// newestState returns the state of a new cluster.
+func newestState() *fsm.State {
+	s, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+	return s
 }

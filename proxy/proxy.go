@@ -73,7 +73,6 @@ type Proxy struct {
 	requestsBeforeRules atomic.Pointer[map[appid.ID]uint64] // see HasHadUsers
 
 	refusedHosts hostDemand
-	transition   transition
 	exhaustion   exhaustion
 }
 

@@ -75,9 +75,6 @@ func (x *exchange) finishRequest() {
 	x.matched.Count()
 	x.l.requests.Add(1)
 	x.report(x.body.total, x.p.observers...)
-	if t := x.p.table.Load(); t.MayChange() {
-		x.countIfAffected(t)
-	}
 	if x.result.failedOver || x.result.outcome == outcome.Refused {
 		x.countDisruption(&x.buffers.record)
 	}

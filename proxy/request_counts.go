@@ -22,7 +22,7 @@ type requestCounts struct {
 }
 
 // A requestSubject is what some requests have in common.
-type requestSubject struct{ host, path, cause string }
+type requestSubject struct{ host, path string }
 
 // A requestCount describes the requests of one subject.
 type requestCount struct {
@@ -42,7 +42,7 @@ func (c *requestCounts) add(subject requestSubject, x *exchange, memory time.Dur
 	if count == nil {
 		c.makeRoom(now, memory)
 		count = new(requestCount)
-		c.bySubject[requestSubject{strings.Clone(subject.host), strings.Clone(subject.path), subject.cause}] = count
+		c.bySubject[requestSubject{strings.Clone(subject.host), strings.Clone(subject.path)}] = count
 	}
 	if now.Sub(count.last) > memory {
 		count.requests = 0
@@ -94,12 +94,6 @@ func (c *requestCounts) recent(now time.Time, memory time.Duration) (list []requ
 	return list
 }
 
-func (c *requestCounts) clear() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.bySubject = nil
-}
-
 // A requestSample is an immutable copy of what routing reads of a request. It includes credentials, so it must not
 // leave the process.
 type requestSample struct {
@@ -107,14 +101,13 @@ type requestSample struct {
 	host, target string
 	headers      []sampleHeader
 	cookies      []string
-	hasFile      bool // see result.fromFiles
 }
 
 type sampleHeader struct{ name, value string }
 
 func sampleOf(x *exchange) *requestSample {
 	f := &x.facts
-	s := &requestSample{host: strings.Clone(x.req.host()), target: strings.Clone(x.req.target()), hasFile: x.result.fromFiles}
+	s := &requestSample{host: strings.Clone(x.req.host()), target: strings.Clone(x.req.target())}
 	s.connection = route.Request{Method: strings.Clone(f.Method), Client: f.Client, Port: f.Port, HTTPS: f.HTTPS,
 		Certificate: f.Certificate, PublicHost: strings.Clone(f.PublicHost)}
 	s.headers = []sampleHeader{{"Host", s.host}}

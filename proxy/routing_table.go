@@ -67,7 +67,6 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 		p.workers.updateTarget(r, t.Node(string(r)))
 	}
 	p.displaced.followClaims(p.Table(), t, p.stats)
-	p.followTransition(t)
 	p.followRules(p.Table(), t)
 	p.auth.SetRules(t.State().Settings())
 	p.cfg.Concurrency.Update(t.State().Settings())

@@ -63,6 +63,8 @@ type bootState struct {
 	Entries  int    // number of commands replayed from the log
 	Last     uint64 // last index of the log or of the snapshot, whichever is higher
 	Snapshot string // ID of the restored snapshot, or ""
+
+	FormedWith uint16 // see formationVersion; 0 if the log no longer has that entry
 }
 
 // loadBootState restores the newest snapshot and applies every entry of the local log, committed or
@@ -133,6 +135,7 @@ func (b *bootState) replayLog(s *logstore.Store, last uint64) error {
 				}
 				b.Index, b.Term = c.index, c.term
 				b.Entries++
+				b.FormedWith = max(b.FormedWith, formationVersion(c.entry))
 			}
 		}
 		b.At = time.Now()

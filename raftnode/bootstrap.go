@@ -308,7 +308,7 @@ func (f *bootstrapper) checkNameConflict(now time.Time) error {
 func (f *bootstrapper) formCommand() fsm.Command {
 	r := f.r
 	c := r.systemCommand(fsm.OpForm)
-	c.Version = fsm.SchemaVersion // see Replica.noteFormation
+	c.Version = fsm.SchemaVersion // see Replica.initialSchema
 	is := r.dataDir.identity()
 	c.ClusterID = is.ClusterID
 	if c.ClusterID == "" && is.Promise != nil {

@@ -36,6 +36,10 @@ type Config struct {
 	Settings        *fsm.Settings // initial shared settings; default fsm.DefaultSettings
 	Workers         []fsm.Command // commands that register the initial static workers
 
+	// Finalize lets the replica open a state below fsm.MinSchema, and raise it to that version once all
+	// members run this release. Without it, Open or Run returns ErrNotFinalized for such a state.
+	Finalize bool
+
 	// Permanent lists the names of the replicas that an orchestrator always runs. If it is set, the
 	// other replicas never form a cluster and leave it when they stop, a replica with a new data
 	// directory replaces its predecessor at once, and a removed replica rejoins when it restarts.

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/quorate/quorate/fsm"
 )
 
 // A Divergence records that this replica's state at an index differs from the majority's. The cause
@@ -19,8 +17,7 @@ type Divergence struct {
 
 // A hashRequest requests the state hash at an index.
 type hashRequest struct {
-	Index  uint64 `json:"index"`
-	Schema uint16 `json:"schema"` // release 0.8.0 responds only if this is set
+	Index uint64 `json:"index"`
 }
 
 // A hashResponse carries a state hash, or "" if the hash is unknown.
@@ -39,7 +36,7 @@ func (r *Replica) hashAt(q hashRequest) hashResponse {
 // than half of the members have, or "" if there is none. It takes at most a second.
 func (r *Replica) majorityHashAt(index uint64) string {
 	servers := r.servers()
-	q := hashRequest{index, fsm.SchemaVersion}
+	q := hashRequest{index}
 	votes := make(map[string]int)
 	var others []string
 	for _, m := range servers {

@@ -46,6 +46,9 @@ type fsmConfig struct {
 	// Fatal is called once if this binary cannot apply an entry or a snapshot. Nothing is applied
 	// afterwards, and the replica must stop.
 	Fatal func(error)
+
+	// BeforeCommit is called for each entry before Committed can return its result.
+	BeforeCommit func(fsm.Entry)
 }
 
 // hashHistorySize is the number of recent indexes for which replicas can compare state hashes.
@@ -187,6 +190,9 @@ func (m *raftFSM) Apply(l *raft.Log) any {
 	if err != nil {
 		m.halt(err)
 		return err
+	}
+	if m.cfg.BeforeCommit != nil {
+		m.cfg.BeforeCommit(e)
 	}
 	m.commit(&now)
 	m.excess.Add(logstore.Excess(l))

@@ -1,6 +1,9 @@
 package raftnode
 
 import (
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,14 +24,14 @@ func TestHashesAreComparedWithThePreviousRelease(t *testing.T) {
 		now, index := time.Now(), r.State().Index
 
 		own, _ := r.fsm.HashAt(index)
-		if got := r.hashAt(hashRequest{Index: index, Schema: fsm.AutomaticSchema}); got.Hash != own.String() {
+		if got := r.hashAt(hashRequest{Index: index}); got.Hash != own.String() {
 			t.Errorf("an older binary gets the hash %q, want %s", got.Hash, own)
 		}
 
 		if err := r.raft.AddNonvoter("two", "two", 0, time.Second).Error(); err != nil {
 			t.Fatal(err)
 		}
-		r.peers.recordReport(Report{ID: "two", Name: "lb2", Schema: fsm.AutomaticSchema, AppliedIndex: index, StateHash: "00000000000000000000000000000000"}, now, now)
+		r.peers.recordReport(Report{ID: "two", Name: "lb2", Schema: fsm.MinSchema, AppliedIndex: index, StateHash: "00000000000000000000000000000000"}, now, now)
 		peer, _ := r.peers.snapshotOf("two")
 		(&peerMonitor{r: r.Replica}).compareHash(peer, now)
 		if peer, _ = r.peers.snapshotOf("two"); peer.differs.IsZero() {
@@ -37,38 +40,75 @@ func TestHashesAreComparedWithThePreviousRelease(t *testing.T) {
 	})
 }
 
-func TestStoredSchemaIsRaisedOnceAllMembersSupportIt(t *testing.T) {
+func TestStoredSchemaIsRaisedOnlyOnRequest(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, nil)
-		r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
-		c.awaitReady(r)
-		if err := r.raft.AddNonvoter("two", "two", 0, time.Second).Error(); err != nil {
-			t.Fatal(err)
-		}
-		const previous = fsm.AutomaticSchema
-		for name, c := range map[string]struct {
-			stored uint16
-			peer   Report
-			err    string // of the last exchange
-			want   uint16 // 0 for no raise
-		}{
-			"all are upgraded":     {stored: 5, peer: Report{Schema: fsm.SchemaVersion}, want: previous},
-			"the previous release": {stored: previous - 1, peer: Report{Schema: previous}, want: previous},
-			"an older release":     {stored: 5, peer: Report{Schema: previous - 1}},
-			"a stopping member":    {stored: 5, peer: Report{Schema: fsm.SchemaVersion, Stopping: true}},
-			"a silent member":      {stored: 5, peer: Report{Schema: fsm.SchemaVersion}, err: "timeout"},
-			"only finalization":    {stored: previous, peer: Report{Schema: fsm.SchemaVersion}},
-		} {
-			time.Sleep(time.Millisecond) // so that the report replaces the last one
-			state := fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpForm, ClusterID: "c"}, {Op: fsm.OpSchema, Version: c.stored}})
-			now := time.Now()
-			c.peer.ID, c.peer.Name, c.peer.Clock = "two", "lb2", now.UnixMilli()
-			r.peers.recordReport(c.peer, now, now)
-			r.peers.update("two", func(p *peerState) { p.lastSuccess, p.err = now.Add(-time.Minute), c.err })
-			if cmd, isDue := r.schemaRaise(state, now); cmd.Version != c.want || isDue != (c.want != 0) {
-				t.Errorf("%s: got version %d (due: %t), want %d", name, cmd.Version, isDue, c.want)
+	for _, finalize := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newTestCluster(t, nil)
+			r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join, c.Finalize = 1, nil, finalize })
+			c.awaitReady(r)
+			if err := r.raft.AddNonvoter("two", "two", 0, time.Second).Error(); err != nil {
+				t.Fatal(err)
 			}
+			upgraded := Report{Schema: fsm.SchemaVersion}
+			for name, c := range map[string]struct {
+				stored  uint16
+				peer    Report
+				err     string // of the last exchange
+				isReady bool
+			}{
+				"all are upgraded":     {stored: 9, peer: upgraded, isReady: true},
+				"much older data":      {stored: 5, peer: upgraded, isReady: true},
+				"the previous release": {stored: 9, peer: Report{Schema: fsm.MinSchema}},
+				"a stopping member":    {stored: 9, peer: Report{Schema: fsm.SchemaVersion, Stopping: true}},
+				"a silent member":      {stored: 9, peer: upgraded, err: "timeout"},
+				"a forgotten flag":     {stored: 10, peer: upgraded},
+			} {
+				time.Sleep(time.Millisecond) // so that the report replaces the last one
+				state := fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpForm, ClusterID: "c"}, {Op: fsm.OpSchema, Version: c.stored}})
+				now := time.Now()
+				c.peer.ID, c.peer.Name, c.peer.Clock = "two", "lb2", now.UnixMilli()
+				r.peers.recordReport(c.peer, now, now)
+				r.peers.update("two", func(p *peerState) { p.lastSuccess, p.err = now.Add(-time.Minute), c.err })
+				cmd, isDue := r.schemaRaise(state, now)
+				if isDue != (finalize && c.isReady) {
+					t.Errorf("%s, Finalize %t: the raise is due: %t", name, finalize, isDue)
+				}
+				// The flag can remain in a unit file, so a later release must not give it more effect.
+				if isDue && cmd.Version != 10 {
+					t.Errorf("%s: --finalize raises to version %d; see \"Recording a release\" in CONTRIBUTING.md", name, cmd.Version)
+				}
+			}
+		})
+	}
+}
+
+func TestOnlyAnExistingClusterMustBeFinalized(t *testing.T) {
+	form := fsm.Command{Op: fsm.OpForm, ClusterID: "c"}
+	formedAt := func(version uint16) *fsm.State {
+		return fsm.New().PreviewAll([]fsm.Command{form, {Op: fsm.OpSchema, Version: version}})
+	}
+	for name, c := range map[string]struct {
+		state                *fsm.State
+		formedWith           uint16
+		finalize, isReadOnly bool
+		want                 string // a part of the error
+	}{
+		"an empty directory":           {state: fsm.New()},
+		"a new cluster":                {state: formedAt(1), formedWith: fsm.SchemaVersion},
+		"a new cluster of 0.9.0":       {state: formedAt(1), formedWith: 10},
+		"a finalized cluster":          {state: formedAt(10), formedWith: 9},
+		"a cluster of 0.1.0":           {state: formedAt(1), want: "serve --finalize"},
+		"a cluster of 0.8.0":           {state: formedAt(9), formedWith: 9, want: "upgrade finalize"},
+		"formed beside 0.8.0":          {state: formedAt(9), formedWith: 10, want: "log schema 9"},
+		"the flag":                     {state: formedAt(9), finalize: true},
+		"the flag on a read-only disk": {state: formedAt(9), finalize: true, isReadOnly: true, want: "writable"},
+	} {
+		r := &Replica{cfg: Config{Finalize: c.finalize}, dataDir: &dataDir{readOnly: c.isReadOnly}}
+		r.noteFormation(c.formedWith)
+		err := r.checkFinalized(c.state)
+		if errors.Is(err, ErrNotFinalized) != (c.want != "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
-	})
+	}
 }

@@ -163,7 +163,7 @@ func (w *peerMonitor) noteBehind(behind bool, now time.Time) {
 func (w *peerMonitor) compareHash(c peerState, now time.Time) {
 	r, index := w.r, c.report.AppliedIndex
 	mine, ok := r.fsm.HashAt(index)
-	isComparable := ok && !c.report.Boot && c.report.Schema >= fsm.AutomaticSchema
+	isComparable := ok && !c.report.Boot && c.report.Schema >= fsm.MinSchema
 	if !isComparable || c.compared == index {
 		return
 	}

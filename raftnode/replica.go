@@ -138,6 +138,10 @@ func (r *Replica) open(now time.Time) error {
 	if err != nil {
 		return r.cfg.withAdvice(err)
 	}
+	r.noteFormation(boot.FormedWith)
+	if err := r.checkFinalized(boot.State); err != nil {
+		return err
+	}
 	if err := r.dataDir.recordVersion(r.cfg.Version); err != nil {
 		return err
 	}
@@ -165,9 +169,9 @@ func (r *Replica) open(now time.Time) error {
 				r.cfg.OnReset(a)
 			}
 		},
+		BeforeCommit: func(e fsm.Entry) { r.noteFormation(formationVersion(e)) },
 		OnCommit: func(was, now Applied, e fsm.Entry, results []fsm.Result) {
 			r.disconnectBanned(e)
-			r.noteFormation(e)
 			r.archiver.onCommit(was, now, e, results)
 		},
 		OnRestore: r.archiver.onRestore,
@@ -295,7 +299,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 		r.exchangeReports,
 		r.bootstrapper.run,
 		r.forwarder.run,
-		r.raiseSchemaThroughLeader,
+		r.checkClusterFinalized,
 		func(ctx context.Context) { r.ballast.monitorFreeSpace(ctx, r.store.Unwritten) },
 	} {
 		duties.Go(func() { duty(r.done) })

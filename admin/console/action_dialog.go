@@ -30,12 +30,11 @@ type actionDialog struct {
 	Fields url.Values
 
 	Worker, Context, Alias string
-	Known                  *admin.Worker   // the target worker; nil if it is not registered
-	Now                    admin.Drain     // the target's remaining traffic and its current drain or hold
-	Without                []string        // applications that no other worker serves
-	Also                   []string        // the worker's applications that have their own drain or hold
-	Losing                 []admin.Context // the worker's versions that have lost a rollout, which its release keeps out
-	Leaderless             bool            // the cluster has no leader and would reject the change
+	Known                  *admin.Worker // the target worker; nil if it is not registered
+	Now                    admin.Drain   // the target's remaining traffic and its current drain or hold
+	Without                []string      // applications that no other worker serves
+	Also                   []string      // the worker's applications that have their own drain or hold
+	Leaderless             bool          // the cluster has no leader and would reject the change
 
 	Replica string
 	Member  replicaTarget
@@ -156,11 +155,7 @@ func (a *actionDialog) setForgetStage(outages []admin.Outage) {
 func (a *actionDialog) setWorkerStage() {
 	if a.Known != nil && a.Context == "" {
 		for _, c := range a.Known.Contexts {
-			switch {
-			case c.Hold == nil || c.Hold.AllWorkers:
-			case c.Hold.ByRollout:
-				a.Losing = append(a.Losing, c)
-			default:
+			if c.Hold != nil && !c.Hold.AllWorkers {
 				a.Also = append(a.Also, c.Path)
 			}
 		}
@@ -237,15 +232,8 @@ func (a *actionDialog) Command() [3]string {
 	return [3]string{before, flags, after}
 }
 
-// Quiet returns the time without requests after which the worker is considered drained. Until an
-// upgrade from 0.8.0 is finalized, the user's choice is not stored, and only the dialog's URL has it.
-func (a *actionDialog) Quiet() time.Duration {
-	_, isStored := a.Now.Hold.StoredIdle()
-	if d, err := time.ParseDuration(a.Fields.Get("idle")); !isStored && err == nil && d > 0 {
-		return d
-	}
-	return a.Now.RequiredIdle()
-}
+// Quiet returns the time without requests after which the worker is considered drained.
+func (a *actionDialog) Quiet() time.Duration { return a.Now.RequiredIdle() }
 
 // Clients returns the clients that keep the drain waiting.
 func (a *actionDialog) Clients() []admin.DrainClient { return a.Now.ActiveClients(a.Quiet()) }

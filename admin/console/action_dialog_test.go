@@ -161,7 +161,6 @@ func TestWorkerCanBeDrainedAndReleased(t *testing.T) {
 	assertPageContains(t, f.url+drain, "Draining <bdi>app-1</bdi>.", "<dd>12s of 1m</dd>", "<dd>48s if no further requests arrive</dd>", `<progress max="60" value="12"`, "by <bdi>Änne</bdi>", "<bdi>kernel update</bdi>")
 	f.idle = 70
 	assertPageContains(t, f.url+drain, "<bdi>app-1</bdi> is drained. You can update it now, then release it.", `data-act="release" data-worker="app-1"`)
-	assertPageContains(t, f.url+drain+"&idle=5m", "<dd>3m50s if no further requests arrive</dd>")
 	assertPageContains(t, f.url+release, "<code>quorate release app-1<span")
 	if code, answer := f.submitForm(t, release, `{}`); code != 200 {
 		t.Fatalf("%d %v", code, answer)

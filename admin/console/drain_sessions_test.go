@@ -11,7 +11,7 @@ func TestDrainDialogWaitsForSessionTimeout(t *testing.T) {
 	if p := a.Progress(); a.Empty() || p.Quiet != "30m" || a.SessionWarning() != "" {
 		t.Errorf("drained: %t, progress %+v, warning %q", a.Empty(), p, a.SessionWarning())
 	}
-	a.Fields = map[string][]string{"idle": {"1m"}}
+	a.Now.Hold = &admin.Hold{Mode: "drain", Idle: 60}
 	if !a.Empty() || a.SessionWarning() == "" {
 		t.Errorf("with a shorter idle time: drained: %t, warning %q", a.Empty(), a.SessionWarning())
 	}

@@ -60,3 +60,5 @@ serviceMonitor:
   labels: {}
 # To recover from quorum loss, the number of the surviving pod (0 to 2). Stops all pods while it is set.
 recoverFrom: -1
+# Starts the pods with --finalize, for data from before release 0.9.0. See docs/upgrades.md.
+finalize: false

@@ -15,6 +15,11 @@ func TestChartRenders(t *testing.T) {
 	if out := run(t, "helm template ../helm --values testdata/workers.yaml --set serviceMonitor.enabled=true,existingSecret=mine"); !strings.Contains(out, "kind: ServiceMonitor") || strings.Contains(out, "kind: Secret") {
 		t.Errorf("want a ServiceMonitor and no Secret:\n%s", out)
 	}
+	for values, want := range map[string]bool{"replicas=3": false, "finalize=true": true} {
+		if out := run(t, "helm template ../helm --values testdata/workers.yaml --set %s", values); strings.Contains(out, ", --finalize]") != want {
+			t.Errorf("with %s, want --finalize: %t, in:\n%s", values, want, out)
+		}
+	}
 	for _, values := range []string{"replicas=2", "replica=3", "image.tags=1", "recoverFrom=3", "recoverFrom=0,persistence.enabled=false",
 		"openShift=yes", "topologySpreadConstraints=yes", "podSecurityContext=1", "extraEnv.A=b", "extraVolumeMounts[0].name=a",
 		"config.admin.tls.cert_file=/c,config.admin.tls.client_auth=require"} {

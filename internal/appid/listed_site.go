@@ -40,8 +40,8 @@ func hasAlias(aliases []string, name string) bool {
 // Includes reports whether a virtual host of n has the held name, and no site name that is not listed with it.
 // Such a name can be another tenant's.
 func (l ListedSite) Includes(s *fsm.State, n *fsm.Node, aliases []string) bool {
-	// With explicit routing, the cluster also remembers the machine names of a default virtual host.
-	remembersMachines := s.RoutesExplicitly() && (hasAlias(aliases, "localhost") || hasAlias(aliases, "default-host"))
+	// The cluster also remembers the machine names of a default virtual host.
+	remembersMachines := hasAlias(aliases, "localhost") || hasAlias(aliases, "default-host")
 	isForeign := func(alias string) bool {
 		name := fsm.CanonicalHost(alias)
 		if l.hosts[name] || name == "localhost" || name == "default-host" {

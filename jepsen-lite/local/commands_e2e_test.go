@@ -25,7 +25,7 @@ var commandExceptions = map[fsm.Op]string{
 	fsm.OpAssign: "see the setting floating_ips",
 	fsm.OpACME:   "see the setting acme",
 
-	fsm.OpRoll - 1: "LOST-DOMAIN is retired: only a restore before the finalization proposes it",
+	fsm.OpRoll - 1: "LOST-DOMAIN is retired: only the logs of earlier releases have it",
 }
 
 // The test runs each action of the operator and a few faults against real replicas, without

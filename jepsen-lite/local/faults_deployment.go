@@ -96,8 +96,7 @@ func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error
 		_, err = l.killLeader(ctx)
 	}
 	l.inspect(ctx, w)
-	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", admin.FinishRollout)), l.endLiveVersions(ctx),
-		l.insist(ctx, l.rng, intentOrder("release", w.Name, feature.Shop))) // before finalization, the rollout has drained it
+	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", admin.FinishRollout)), l.endLiveVersions(ctx))
 }
 
 // endLiveVersions lets all workers get new sessions again.

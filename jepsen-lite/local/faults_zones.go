@@ -23,9 +23,6 @@ var zoneFaults = []Fault{
 }
 
 func requireZones(c Config) error {
-	if c.Old != "" {
-		return errors.New("the old version has no zones")
-	}
 	return errors.Join(requireFeature(feature.Zones)(c), localcluster.BetweenReplicas())
 }
 

@@ -110,11 +110,6 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool { return name == feature.Zones })
 	}
 	var set []string
-	if c.Old != "" { // these features need the newest schema
-		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool {
-			return slices.Contains([]string{feature.DeclaredSites, feature.HeaderPatterns, feature.Waiting, feature.Responses, feature.TCP}, name)
-		})
-	}
 	if slices.Contains(l.features, feature.Tracing) {
 		collector, err := localcluster.StartCollector()
 		if err != nil {

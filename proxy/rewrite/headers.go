@@ -97,13 +97,6 @@ func compileChanges(c *fsm.HeaderChanges, patterns ruletext.Patterns, check func
 	return all.withEdits(c.Edit, check)
 }
 
-// DisablePatterns makes each pattern a literal name. It modifies the headers.
-func (all Headers) DisablePatterns() {
-	for _, h := range all {
-		h.isPattern = false
-	}
-}
-
 func (all Headers) find(name string) *Header {
 	for _, h := range all {
 		if bytesconv.EqualFold(h.Name, name) {

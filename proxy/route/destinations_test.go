@@ -89,21 +89,19 @@ func TestLoginOfAGuardBringsItsRedirectToHTTPS(t *testing.T) {
 		return fsm.Rule{PathPrefix: "/api/admin", Auth: auth, RedirectToHTTPS: new(true)}
 	}
 	for name, c := range map[string]struct {
-		schema       uint16
 		rules        []fsm.Rule
 		url          string
 		isRedirected bool
 	}{
-		"a path without an application": {10, []fsm.Rule{both}, "api.example/", true},
-		"two rules":                     {10, []fsm.Rule{redirect, login}, "api.example/", true},
-		"a later exception":             {10, []fsm.Rule{both, plain}, "api.example/", true},
-		"an earlier exception":          {10, []fsm.Rule{plain, both}, "api.example/", false},
-		"another host":                  {10, []fsm.Rule{both}, "other.example/", false},
-		"a rewritten path":              {10, []fsm.Rule{rewrite, admin(password)}, "api.example/go", true},
-		"no login":                      {10, []fsm.Rule{rewrite, admin(fsm.Auth{Type: "none"})}, "api.example/go", false},
-		"before the finalization":       {9, []fsm.Rule{rewrite, admin(password)}, "api.example/go", false},
+		"a path without an application": {[]fsm.Rule{both}, "api.example/", true},
+		"two rules":                     {[]fsm.Rule{redirect, login}, "api.example/", true},
+		"a later exception":             {[]fsm.Rule{both, plain}, "api.example/", true},
+		"an earlier exception":          {[]fsm.Rule{plain, both}, "api.example/", false},
+		"another host":                  {[]fsm.Rule{both}, "other.example/", false},
+		"a rewritten path":              {[]fsm.Rule{rewrite, admin(password)}, "api.example/go", true},
+		"no login":                      {[]fsm.Rule{rewrite, admin(fsm.Auth{Type: "none"})}, "api.example/go", false},
 	} {
-		w := newFixtureAt(c.schema)
+		w := newFixture()
 		w.change(t, func(s *fsm.Settings) {
 			s.Sites = []fsm.Site{{Hosts: []string{"api.example"}, Path: "/", Balancer: "api"}}
 			s.Rules = c.rules

@@ -39,7 +39,7 @@ func (t *Table) DrainingHosts(running time.Duration) (list []Draining) {
 			add(Draining{Path: h.Path, Host: h.Alias})
 		}
 	}
-	for _, i := range t.state.EffectiveIntents() {
+	for _, i := range t.state.Intents() {
 		n := t.Record(i.Route)
 		for _, h := range i.Contexts {
 			if h.Alias != "" && n != nil && len(n.VHosts) > 1 { // otherwise, Draining has the same figures
@@ -58,14 +58,14 @@ func (t *Table) Draining(running time.Duration) (list []Draining) {
 		list = append(list, Draining{Route: r, Path: path, Requests: int(inFlight), Idle: running - ended})
 	}
 	var held []*Node
-	for _, i := range t.state.EffectiveIntents() {
+	for _, i := range t.state.Intents() {
 		if n := t.Node(string(i.Route)); n != nil {
 			held = append(held, n)
 		}
 	}
 	slices.SortFunc(held, func(a, b *Node) int { return cmp.Compare(a.Number, b.Number) })
 	for _, n := range held {
-		i := t.state.EffectiveIntent(fsm.JVMRoute(n.Route))
+		i := t.state.Intent(fsm.JVMRoute(n.Route))
 		if i.Hold.Mode != fsm.HoldNone {
 			add(i.Route, "")
 		}

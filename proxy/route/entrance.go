@@ -77,7 +77,7 @@ func (t *Table) neighborsOn(n *fsm.Node, v *fsm.VHost) (list []*Neighbor) {
 		if max(n.Hold.Mode, c.Hold.Mode, c.NotLive) == fsm.HoldAll {
 			continue
 		}
-		if c.NotLive != fsm.HoldNone || c.Hold.IsByRollout() {
+		if c.NotLive != fsm.HoldNone {
 			list = append(list, &Neighbor{Path: c.Path, isClosed: true})
 			continue
 		}

@@ -23,14 +23,9 @@ type fataler interface {
 	Fatal(args ...any)
 }
 
-func newFixture() *fixture { return newFixtureAt(fsm.SchemaVersion) }
-
-// newTransitionFixture returns a cluster that has not finalized its upgrade from 0.8.0.
-func newTransitionFixture() *fixture { return newFixtureAt(9) }
-
-func newFixtureAt(version uint16) *fixture {
+func newFixture() *fixture {
 	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"}
-	raise := fsm.Command{Op: fsm.OpSchema, Version: version}
+	raise := fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}
 	s, _, _ := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Commands: []fsm.Command{raise, form}})
 	return &fixture{state: s, table: Compile(s, Options{Carries: supportsProtocol}), now: 1_000_000}
 }

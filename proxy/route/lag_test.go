@@ -482,14 +482,12 @@ func TestLagComparesOnlyWithinTheZone(t *testing.T) {
 func TestRoundRobinIgnoresLag(t *testing.T) {
 	configured := newFixture()
 	configured.configureShop(t, fsm.Application{IgnoresLag: true})
-	for _, w := range []*fixture{configured, newTransitionFixture()} {
-		s := newSimulation(w, 0)
-		s.start(t, 1, "localhost", 100, "/shop")
-		s.start(t, 2, "localhost", 100, "/shop")
-		s.slowDown(10, 1)
-		s.run(80, time.Minute)
-		s.wantShare(t, 1, 49.9, 50.1)
-	}
+	s := newSimulation(configured, 0)
+	s.start(t, 1, "localhost", 100, "/shop")
+	s.start(t, 2, "localhost", 100, "/shop")
+	s.slowDown(10, 1)
+	s.run(80, time.Minute)
+	s.wantShare(t, 1, 49.9, 50.1)
 }
 
 func TestLagIsReportedOnlyWhileItTakesSessionsAway(t *testing.T) {

@@ -51,39 +51,35 @@ func TestDefaultBalancerSurvivesRestart(t *testing.T) {
 	elsewhere := testers
 	elsewhere.PathPrefix = "/other"
 	for name, c := range map[string]struct {
-		rules        []fsm.Rule
-		betaFirst    bool
-		inTransition string
+		rules     []fsm.Rule
+		betaFirst bool
 	}{
-		"no rule":               {nil, false, "test"},
-		"cookie":                {[]fsm.Rule{testers}, true, "503"},
-		"clients":               {[]fsm.Rule{{Clients: []string{"10.0.0.0/8"}, Action: "route", Balancer: "beta"}}, true, "503"},
-		"host":                  {[]fsm.Rule{{Hosts: []string{"beta.example"}, Action: "route", Balancer: "beta"}}, true, "test"},
-		"cookie and host":       {[]fsm.Rule{testers, {Hosts: []string{"beta.example"}, Action: "route", Balancer: "beta"}}, true, "503"},
-		"cookie and path":       {[]fsm.Rule{testers, {PathPrefix: "/other", Action: "route", Balancer: "beta"}}, true, "test"},
-		"cookie for other path": {[]fsm.Rule{elsewhere}, true, "test"},
+		"no rule":               {nil, false},
+		"cookie":                {[]fsm.Rule{testers}, true},
+		"clients":               {[]fsm.Rule{{Clients: []string{"10.0.0.0/8"}, Action: "route", Balancer: "beta"}}, true},
+		"host":                  {[]fsm.Rule{{Hosts: []string{"beta.example"}, Action: "route", Balancer: "beta"}}, true},
+		"cookie and host":       {[]fsm.Rule{testers, {Hosts: []string{"beta.example"}, Action: "route", Balancer: "beta"}}, true},
+		"cookie and path":       {[]fsm.Rule{testers, {PathPrefix: "/other", Action: "route", Balancer: "beta"}}, true},
+		"cookie for other path": {[]fsm.Rule{elsewhere}, true},
 	} {
-		check := func(w *fixture, meanwhile string) {
-			w.change(t, func(s *fsm.Settings) { s.Rules = c.rules })
-			if c.betaFirst {
-				w.join(t, "test", "beta")
-			}
-			w.join(t, "app", "production")
-			w.join(t, "test", "beta")
-			got := []string{w.outcome("/app")}
-			w.leave(t, "app")
-			got = append(got, w.outcome("/app"), w.outcome("/app", "JSESSIONID=1.test"))
-			w.join(t, "next", "production")
-			got = append(got, w.outcome("/app"))
-			if got, want := strings.Join(got, " "), "app "+meanwhile+" next"; got != want {
-				t.Errorf("%s, schema %d: before, during (without and with a session) and after the restart: %s, want %s", name, w.state.Schema(), got, want)
-			}
-		}
-		check(newTransitionFixture(), c.inTransition+" test")
+		meanwhile := "404 404"
 		if c.rules == nil {
-			check(newFixture(), "test test")
-		} else {
-			check(newFixture(), "404 404")
+			meanwhile = "test test"
+		}
+		w := newFixture()
+		w.change(t, func(s *fsm.Settings) { s.Rules = c.rules })
+		if c.betaFirst {
+			w.join(t, "test", "beta")
+		}
+		w.join(t, "app", "production")
+		w.join(t, "test", "beta")
+		got := []string{w.outcome("/app")}
+		w.leave(t, "app")
+		got = append(got, w.outcome("/app"), w.outcome("/app", "JSESSIONID=1.test"))
+		w.join(t, "next", "production")
+		got = append(got, w.outcome("/app"))
+		if got, want := strings.Join(got, " "), "app "+meanwhile+" next"; got != want {
+			t.Errorf("%s: before, during (without and with a session) and after the restart: %s, want %s", name, got, want)
 		}
 	}
 }
@@ -96,37 +92,6 @@ func TestRestoredBalancerDoesNotTakeOver(t *testing.T) {
 	w.leave(t, "old")
 	if w.apply(t, w.state.PlanRestore(backup, func(r fsm.JVMRoute) bool { return r == "new" }).Commands...); w.table.Node("old") == nil || w.outcome("/app") != "new" {
 		t.Errorf("the restored worker is %v, and requests reach %s", w.table.Node("old"), w.outcome("/app"))
-	}
-}
-
-func TestRewrittenRequestDoesNotReachReservedBalancer(t *testing.T) {
-	for _, covered := range []string{"/public", "/app"} {
-		w := newTransitionFixture()
-		w.join(t, "test", "beta")
-		w.change(t, func(s *fsm.Settings) {
-			s.Rules = []fsm.Rule{
-				{PathPrefix: "/public", ReplacePrefix: "/app"},
-				{PathPrefix: covered, Clients: []string{"10.0.0.0/8"}, Action: "route", Balancer: "beta"},
-			}
-		})
-		if got := w.outcome("/public/cart"); got != "503" {
-			t.Errorf("with a rule for %s: %s, want 503", covered, got)
-		}
-	}
-}
-
-func TestReservedBalancer(t *testing.T) {
-	w := newTransitionFixture()
-	w.join(t, "test", "beta")
-	w.change(t, func(s *fsm.Settings) {
-		s.Rules = []fsm.Rule{{Clients: []string{"10.0.0.0/8"}, Action: "route", Balancer: "beta"}}
-	})
-	if why := fmt.Sprint(Explain(w.table, pathRequest("/app")).Steps); !strings.Contains(why, "shared.rules[0]") || !strings.Contains(why, "reserves it") {
-		t.Error(why)
-	}
-	w.change(t, func(s *fsm.Settings) { s.DefaultBalancer = "beta" })
-	if got := w.outcome("/app"); got != "test" {
-		t.Errorf("shared.default_balancer is reserved: %s", got)
 	}
 }
 

@@ -33,15 +33,11 @@ func (e *selection) isClosedToSession(c *candidate) bool {
 // replaced or rolled back. Its domain then has no future, so the session must be able to leave it.
 func (e *selection) isSessionNotLive(path string) bool {
 	state, route := e.table.state, fsm.JVMRoute(e.route)
-	isOwnSite := func(alias string) bool { return !e.isOfAnotherSite(alias) }
-	if !state.HasLiveVersions() {
-		return slices.ContainsFunc(state.LosingAliases(route, e.balancer.Name, fsm.Path(path)), isOwnSite)
-	}
 	if r := e.rollout; r != nil && r.State != fsm.RolloutRolledBack && r.VersionIn(route, e.domain) == fsm.NewVersion {
 		return false
 	}
 	return slices.ContainsFunc(state.LiveVersionsAt(fsm.Path(path)), func(v *fsm.LiveVersion) bool {
-		return v.Balancer == e.balancer.Name && isOwnSite(v.Alias) && !v.Includes(route, e.domain)
+		return v.Balancer == e.balancer.Name && !e.isOfAnotherSite(v.Alias) && !v.Includes(route, e.domain)
 	})
 }
 

@@ -30,7 +30,7 @@ func (h *heldApp) coversOtherName(t *Table, host string) bool {
 // yieldsTo reports whether a host below the wildcard of h has a more specific alias, and reaches only virtual hosts
 // of g that lack the wildcard. g can be nil.
 func (h *heldApp) yieldsTo(t *Table, host string, s *contextFilter, g *pathGroup) bool {
-	if g == nil || t.rules.InTransition || t.useAlias == aliasNever {
+	if g == nil || t.useAlias == aliasNever {
 		return false
 	}
 	held := h.hosts[0]

@@ -24,22 +24,20 @@ func TestMaintenanceCoversItsOtherNamesWithoutAllocating(t *testing.T) {
 
 func TestMaintenanceOfAWildcardLeavesOutTheNamesOfOtherWorkers(t *testing.T) {
 	for name, c := range map[string]struct {
-		schema              uint16
 		useAlias, blog, url string
 		isHeld              bool
 	}{
-		"an exact name":                {10, "auto", "*.blog.example", "vip.blog.example/a/", false},
-		"aliases are required":         {10, "true", "*.blog.example", "vip.blog.example/a/", false},
-		"a narrower wildcard":          {10, "auto", "*.blog.example", "ann.eu.blog.example/a/", false},
-		"an enclosing context":         {10, "auto", "*.blog.example", "root.blog.example/a/", false},
-		"a name of the wildcard":       {10, "auto", "*.blog.example", "ann.blog.example/a/", true},
-		"the held workers list it":     {10, "auto", "*.blog.example,own.blog.example", "own.blog.example/a/", true},
-		"both groups list it":          {10, "auto", "*.blog.example,vip.blog.example", "vip.blog.example/a/", true},
-		"aliases are ignored":          {10, "false", "*.blog.example", "vip.blog.example/a/", true},
-		"the upgrade is not finalized": {9, "auto", "*.blog.example", "vip.blog.example/a/", true},
+		"an exact name":            {"auto", "*.blog.example", "vip.blog.example/a/", false},
+		"aliases are required":     {"true", "*.blog.example", "vip.blog.example/a/", false},
+		"a narrower wildcard":      {"auto", "*.blog.example", "ann.eu.blog.example/a/", false},
+		"an enclosing context":     {"auto", "*.blog.example", "root.blog.example/a/", false},
+		"a name of the wildcard":   {"auto", "*.blog.example", "ann.blog.example/a/", true},
+		"the held workers list it": {"auto", "*.blog.example,own.blog.example", "own.blog.example/a/", true},
+		"both groups list it":      {"auto", "*.blog.example,vip.blog.example", "vip.blog.example/a/", true},
+		"aliases are ignored":      {"false", "*.blog.example", "vip.blog.example/a/", true},
 	} {
 		for _, op := range []fsm.Op{fsm.OpDrain, fsm.OpHold} {
-			w := newFixtureAt(c.schema)
+			w := newFixture()
 			w.changeSettings(t, func(s *fsm.Settings) { s.UseAlias = c.useAlias })
 			w.start(t, 1, c.blog, 100, "/a")
 			w.start(t, 2, "vip.blog.example,*.eu.blog.example", 100, "/a")

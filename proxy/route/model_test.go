@@ -310,12 +310,15 @@ func (s modelSetUp) judge(q modelRequest, worker string, headers http.Header) st
 }
 
 // compareWithModel counts the verdicts for random requests, and describes one example of each.
-func compareWithModel(t *testing.T, newCluster func() *fixture, setUps int) (counts map[string]int, examples map[string]string) {
+func compareWithModel(t *testing.T, disturb func(*fsm.Settings), setUps int) (counts map[string]int, examples map[string]string) {
 	counts, examples = map[string]int{}, map[string]string{}
 	for seed := range uint64(setUps) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		s, w := randomSetUp(r), newCluster()
+		s, w := randomSetUp(r), newFixture()
 		s.start(t, w)
+		if disturb != nil {
+			w.change(t, disturb)
+		}
 		for range 100 {
 			q := randomModelRequest(r, s)
 			worker, headers := q.send(w.table)
@@ -330,7 +333,7 @@ func compareWithModel(t *testing.T, newCluster func() *fixture, setUps int) (cou
 }
 
 func TestRoutingFollowsTheModel(t *testing.T) {
-	counts, examples := compareWithModel(t, newFixture, testenv.IfShort(300, 3000))
+	counts, examples := compareWithModel(t, nil, testenv.IfShort(300, 3000))
 	for verdict, example := range examples {
 		if verdict != "served" && verdict != "refused" {
 			t.Errorf("%d responses break the rule for %s, such as %s", counts[verdict], verdict, example)
@@ -341,8 +344,13 @@ func TestRoutingFollowsTheModel(t *testing.T) {
 	}
 }
 
-func TestModelRejectsTheRoutingBeforeFinalization(t *testing.T) {
-	counts, _ := compareWithModel(t, newTransitionFixture, 300)
+func TestModelRejectsATableWithOtherSettings(t *testing.T) {
+	disturb := func(s *fsm.Settings) {
+		s.UseAlias = "false"
+		s.Rules = slices.Clone(s.Rules[len(s.Rules)/2:])
+		slices.Reverse(s.Rules)
+	}
+	counts, _ := compareWithModel(t, disturb, 300)
 	for _, subject := range []string{"hosts", "balancers", "settings", "access"} {
 		if counts[subject] == 0 {
 			t.Errorf("no response breaks the rule for %s", subject)

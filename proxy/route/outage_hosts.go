@@ -38,7 +38,7 @@ func (t *Table) hasName(a *expectedApp, host string) bool {
 	if !hostname.Matches(a.hosts, host) {
 		return false
 	}
-	countsAllAliases := a.outage == nil || t.useAlias != aliasAuto || t.InTransition()
+	countsAllAliases := a.outage == nil || t.useAlias != aliasAuto
 	return countsAllAliases || (!isStockName(host) && !a.listsNone)
 }
 
@@ -63,10 +63,7 @@ func (t *Table) missingSite(host string, g *pathGroup, balancer string) *expecte
 		return nil
 	}
 	a := t.expected.itemListing(host)
-	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) {
-		return nil
-	}
-	if a.required == 0 && !t.wouldReachOtherSite(a, g, balancer) {
+	if a == nil || a.required == 0 || !a.isIn(balancer) || t.belongsToHost(host, g) {
 		return nil
 	}
 	return a

@@ -1,13 +1,11 @@
 package route
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/eligibility"
-	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Unready returns why a worker cannot accept new sessions at a path, or at all of its paths if that is
@@ -80,13 +78,6 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 func (t *Table) whyNoApplication(n *fsm.Node) string {
 	if c := firstNotLive(n); c != nil {
 		return describeNotLive(c)
-	}
-	for _, h := range t.state.LosingHolds(n.Route) {
-		if n.Context(h.Alias, h.Path) != nil {
-			name := h.Alias + string(h.Path)
-			release := textfmt.Command("quorate", "release").Operands(string(n.Route)).Flag("--context", name)
-			return fmt.Sprintf("%s stays out of service (%s): omit --wait, or return that version to service with `%s`", name, h.Hold.Reason, release)
-		}
 	}
 	for _, v := range n.VHosts {
 		for _, c := range v.Contexts {

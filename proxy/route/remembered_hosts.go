@@ -69,9 +69,6 @@ func (b *builder) rememberHost(spelling string) {
 		return
 	}
 	b.remembered.names.put(b.cow, name, spelling)
-	if b.state.HasHost(spelling) {
-		b.unclaimed.remove(b.cow, name)
-	}
 	if _, registered := b.aliases.get(name); !registered {
 		b.remembered.vacant++
 	}

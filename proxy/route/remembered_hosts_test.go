@@ -67,12 +67,11 @@ func TestOperatorCanOpenRememberedHost(t *testing.T) {
 }
 
 func TestOnlyStockAliasesAreNotRemembered(t *testing.T) {
-	for w, machine := range map[*fixture]string{newFixture(): "404", newTransitionFixture(): "w2"} {
-		w.start(t, 1, "default-host,localhost,node1,w1.corp.example,10.0.0.1", 100, "/")
-		w.start(t, 2, "localhost", 100, "/")
-		w.apply(t, leaveCommand("w1"))
-		w.checkOutcomes(t, map[string]string{"default-host/": "w2", "localhost/": "w2", "node1/": machine, "w1.corp.example/": machine, "10.0.0.1/": machine})
-	}
+	w := newFixture()
+	w.start(t, 1, "default-host,localhost,node1,w1.corp.example,10.0.0.1", 100, "/")
+	w.start(t, 2, "localhost", 100, "/")
+	w.apply(t, leaveCommand("w1"))
+	w.checkOutcomes(t, map[string]string{"default-host/": "w2", "localhost/": "w2", "node1/": "404", "w1.corp.example/": "404", "10.0.0.1/": "404"})
 }
 
 func TestMinWorkersProtectsHostThatWasNeverRegistered(t *testing.T) {

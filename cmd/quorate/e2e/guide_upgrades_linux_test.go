@@ -40,10 +40,10 @@ echo $! >$HOST/pid`
 
 func TestGuideUpgrades(t *testing.T) {
 	// The first call builds the release, outside the namespaces. The call inside them finds it in the cache.
-	previous := e2ekit.BuildCommit(t, e2ekit.Schema9Release)
+	previous := e2ekit.BuildCommit(t, e2ekit.Schema10Release)
 	followTutorial(t, "upgrades.md", func(r *reader) {
 		// The page shows the versions of releases, whereas these binaries report those of development builds.
-		r.page = strings.NewReplacer("runs 0.8.0", "runs 0.8.0...", "runs 0.9.0", "runs ...").Replace(r.page)
+		r.page = strings.NewReplacer("runs 0.9.0", "runs 0.9.0...", "runs 0.10.0", "runs ...").Replace(r.page)
 		r.blocks = r.codeBlocks("sh") // including those with sudo
 		r.run("export QUORATE_TOKEN_FILE", 0, "")
 		startPreviousRelease(r, previous)
@@ -55,10 +55,10 @@ func TestGuideUpgrades(t *testing.T) {
 
 		upgrade := r.take("sudo apt install ./quorate_")
 		r.expect(upgrade, "", 0, r.outputAfter(upgrade))
-		r.expect("quorate upgrade finalize", "", 1, `lb2 runs version 0\.8\.0.*: upgrade it first`)
+		r.expect("quorate upgrade finalize", "", 1, `lb2 runs version 0\.9\.0.*: upgrade it first`)
 		rollBack := r.take("sudo apt install --allow-downgrades")
 		r.expect(rollBack, "", 0, r.outputAfter(rollBack))
-		r.expect("quorate version", "", 0, `^quorate 0\.8\.0`)
+		r.expect("quorate version", "", 0, `^quorate 0\.9\.0`)
 
 		for n := 1; n <= 3; n++ {
 			logIn(r, n)

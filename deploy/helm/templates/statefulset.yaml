@@ -34,7 +34,7 @@ spec:
         {{- else }} []
         {{- end }}
       {{- include "quorate.pod" (dict "Values" .Values "Release" .Release "Chart" .Chart "Capabilities" .Capabilities) | nindent 6 }}
-          args: [serve, --config, /etc/quorate/config/quorate.yaml]
+          args: [serve, --config, /etc/quorate/config/quorate.yaml{{ if .Values.finalize }}, --finalize{{ end }}]
           env:
             - name: QUORATE_CLUSTER__ADVERTISE_ADDRESS
               valueFrom: {fieldRef: {fieldPath: status.podIP}}

@@ -97,7 +97,7 @@ func (d *drainer) checkDurations(c *cobra.Command, timeout string) error {
 // limits returns the required idle time and the maximum time to wait. Both can change during the drain.
 func (d *drainer) limits(now admin.Drain) (idle, timeout time.Duration) {
 	idle = now.RequiredIdle()
-	if _, isStored := now.Hold.StoredIdle(); d.idleGiven && !isStored { // as for a hold, or before an upgrade is finalized
+	if _, isStored := now.Hold.StoredIdle(); d.idleGiven && !isStored { // as for a hold
 		idle = d.idle
 	}
 	return idle, cmp.Or(d.timeout, max(30*time.Minute, 4*min(idle, math.MaxInt64/4)))
@@ -125,7 +125,7 @@ func (d *drainer) run(ctx context.Context, args []string) error {
 		}
 		hold := d.findRemainingHold(ctx)
 		if hold != nil && d.then != "hold" {
-			d.g.printWarning(d.describeRemainingHold(hold))
+			d.g.printWarning(d.describeRemainingHold())
 		}
 		if hold != nil && d.noWait {
 			return d.printResult(raw, "%s stays held, %s.", d, now.DescribeInFlight())
@@ -204,12 +204,8 @@ func (d *drainer) findRemainingHold(ctx context.Context) (hold *admin.Hold) {
 }
 
 // describeRemainingHold explains a hold that takes precedence over the drain, and how to end it.
-func (d *drainer) describeRemainingHold(h *admin.Hold) string {
-	effect := d.String() + " stays held, so its sessions cannot reach it: "
-	if h.ByRollout && d.worker != "" {
-		return effect + fmt.Sprintf("its version was %s. To drain it instead, run `%s`, and immediately repeat the drain", h.Reason, d.releaseCommandLine())
-	}
-	return effect + "another hold covers it. Find that hold with `quorate status`, release it, and repeat the drain"
+func (d *drainer) describeRemainingHold() string {
+	return d.String() + " stays held, so its sessions cannot reach it: another hold covers it. Find that hold with `quorate status`, release it, and repeat the drain"
 }
 
 // A startedDrain is the drain of one worker or application, with the last response about it.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // exitCodeError makes the process exit with this code without printing a message.
@@ -34,6 +35,8 @@ func exitCode(err error) int {
 	case errors.As(err, &e):
 		return int(e)
 	case errors.As(err, &u), errors.As(err, &c):
+		return 2
+	case errors.Is(err, raftnode.ErrNotFinalized): // a service manager must not try again
 		return 2
 	}
 	return 1

@@ -173,17 +173,8 @@ func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, 
 	if err != nil {
 		return nil, d, fmt.Errorf("%s: %w", op, err)
 	}
-	if i.allNames && i.Alias != "" && i.siteBalancer == "" && d.Names == nil {
-		return nil, d, textfmt.WithHint(fmt.Errorf("%s: the replica runs an earlier release, and has changed only %s", op, i),
-			"Repeat the command with the --addr of an upgraded replica")
-	}
 	i.adoptNames(d)
 	i.warnUnconfirmed(g, d.Unconfirmed)
-	h := d.Hold
-	holdsLosingVersion := h != nil && h.ByRollout
-	if op != releaseIntent && holdsLosingVersion {
-		fmt.Fprintf(g.stderr, "Note: %s was %s. Releasing it returns that losing version to service.\n", i, h.Reason)
-	}
 	return raw, d, nil
 }
 

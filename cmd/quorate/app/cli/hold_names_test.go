@@ -5,7 +5,6 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -125,10 +124,4 @@ func TestOnlyADeclaredApplicationCanBeHeldBeforeItRegisters(t *testing.T) {
 
 	s.Call(t, "POST /api/v1/settings", "shared: {applications: []}").Want(t, http.StatusOK)
 	runAgainst(s, "release --context /shop").want(t, 0, "released")
-}
-
-func TestAllNamesFailsWithAReplicaThatCoversOnlyOne(t *testing.T) {
-	runStubbed(t, []stubbedCommand{{"hold --context a.example/shop --all-names",
-		stubs{on(admin.HoldApplication, "{}")}, 1,
-		"quorate: hold: the replica runs an earlier release, and has changed only a.example/shop on all workers\n  Repeat ...\n"}})
 }

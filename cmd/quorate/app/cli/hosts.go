@@ -57,8 +57,6 @@ func printHosts(w io.Writer, list *admin.Hosts) {
 		state := "no worker"
 		if h.Registered {
 			state = "registered"
-		} else if h.Kept {
-			state = "kept by its former workers"
 		}
 		t.Add(h.Name, state)
 	}

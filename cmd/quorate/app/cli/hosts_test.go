@@ -7,8 +7,8 @@ import (
 )
 
 func TestHostsAreListedAndForgotten(t *testing.T) {
-	hosts := []admin.Host{{Name: "a.example", Registered: true}, {Name: "b.example", Kept: true}, {Name: "c.example"}}
-	const table = "HOST ... STATE\na.example ...registered\nb.example ...kept by its former workers\nc.example ...no worker\n"
+	hosts := []admin.Host{{Name: "a.example", Registered: true}, {Name: "c.example"}}
+	const table = "HOST ... STATE\na.example ...registered\nc.example ...no worker\n"
 	forgotten := admin.ForgottenHosts{Hosts: []string{"c.example"}, Unconfirmed: []string{"lb2"}}
 	runStubbed(t, []stubbedCommand{
 		{"hosts", stubs{on(admin.ListHosts, "{}")}, 0, "No host names are remembered.\n"},

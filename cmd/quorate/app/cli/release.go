@@ -134,9 +134,6 @@ func (r *releaser) releaseEach(ctx context.Context, workers []string) (released 
 			kept = append(kept, r.worker)
 			continue
 		}
-		for _, v := range now.Returned {
-			r.g.printWarning(fmt.Sprintf("this releases %s%s of %s, a version that was %s", v.Alias, v.Context, r.worker, v.Reason))
-		}
 		released = append(released, releasedWorker{r.worker, raw, losingVersions(now.Losing)})
 	}
 	if kept == nil {
@@ -175,7 +172,6 @@ func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error
 		r.worker = w.name
 		earlier, kept := r.holdsIn(&before), ""
 		if r.Path == "" {
-			earlier = slices.DeleteFunc(earlier, func(x holdTarget) bool { return x.worker != "" && w.kept.drained().has(x.Path) })
 			kept = w.kept.describe()
 		} else if notLive := w.kept.notLiveOf(&r.holdTarget); len(notLive) > 0 && slices.ContainsFunc(earlier, r.releaseCovers) {
 			kept = notLive.describe()
@@ -183,7 +179,7 @@ func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error
 			releaseErr = cmp.Or(releaseErr, notLive.errorFor(w.name))
 			continue
 		}
-		done, more := r.describeRelease(earlier, listErr == nil && len(w.kept.drained()) == 0)
+		done, more := r.describeRelease(earlier, listErr == nil)
 		if err := r.g.printResult(w.raw, "%s %s: %s.%s%s", r, done, r.describeService(after), more, kept); err != nil {
 			return err
 		}
@@ -194,22 +190,12 @@ func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error
 // losingVersions are the applications of a worker that stay out of service after its release.
 type losingVersions []admin.LosingVersion
 
-// drained returns those that a rollout has drained, as it does until the upgrade is finalized. The release of
-// the whole worker keeps these drains.
-func (k losingVersions) drained() losingVersions {
-	return slices.DeleteFunc(slices.Clone(k), func(v admin.LosingVersion) bool { return !v.Drained })
-}
-
 // notLiveOf returns those that the target's --context selects, and that no release can return to service.
 func (k losingVersions) notLiveOf(i *holdTarget) losingVersions {
 	return slices.DeleteFunc(slices.Clone(k), func(v admin.LosingVersion) bool {
 		isOtherSite := i.Alias != "" && v.Alias != "" && !strings.EqualFold(i.Alias, v.Alias)
-		return v.Drained || v.Context != i.Path || isOtherSite
+		return v.Context != i.Path || isOtherSite
 	})
-}
-
-func (k losingVersions) has(path string) bool {
-	return slices.ContainsFunc(k, func(v admin.LosingVersion) bool { return v.Context == path })
 }
 
 // errorFor returns the error of a release that was meant to return the first version to service on a worker.
@@ -222,11 +208,7 @@ func (k losingVersions) errorFor(worker string) error {
 // describe returns further lines with the applications that stay out of service.
 func (k losingVersions) describe() (lines string) {
 	for _, v := range k {
-		if v.Drained {
-			lines += fmt.Sprintf("\n%s%s stays out of service: %s.\nTo return that version to service: %s", v.Alias, v.Context, v.Reason, v.Command)
-		} else {
-			lines += fmt.Sprintf("\n%s%s gets no new sessions there until a rollout includes it: %s.", v.Alias, v.Context, v.Reason)
-		}
+		lines += fmt.Sprintf("\n%s%s gets no new sessions there until a rollout includes it: %s.", v.Alias, v.Context, v.Reason)
 	}
 	return lines
 }

@@ -24,7 +24,7 @@ func (r *releaser) previewEach(ctx context.Context, workers []string) error {
 		if err != nil {
 			return fmt.Errorf("release: %w", err)
 		}
-		err = r.g.printResult(raw, "Dry run of the release of %s. %s%s", r, r.describeEnding(status.Workers.Holds, kept), kept.describe())
+		err = r.g.printResult(raw, "Dry run of the release of %s. %s%s", r, r.describeEnding(status.Workers.Holds), kept.describe())
 		if err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func (r *releaser) previewEach(ctx context.Context, workers []string) error {
 	return nil
 }
 
-// findKept returns the drains and holds that would outlast the release of the whole worker.
+// findKept returns the versions that would stay out of service after the release of the whole worker.
 func (r *releaser) findKept(ctx context.Context) (losingVersions, error) {
 	if r.Path != "" || r.WorkerOnly {
 		return nil, nil
@@ -42,11 +42,11 @@ func (r *releaser) findKept(ctx context.Context) (losingVersions, error) {
 }
 
 // describeEnding lists those of the cluster's drains and holds that the release would end.
-func (r *releaser) describeEnding(holds []admin.Intent, kept losingVersions) string {
+func (r *releaser) describeEnding(holds []admin.Intent) string {
 	var ended []string
 	for _, h := range holds {
 		held := holdTarget{worker: h.Route, Path: h.Context, Alias: h.Alias}
-		if r.releaseCovers(held) && !kept.drained().includes(h) {
+		if r.releaseCovers(held) {
 			ended = append(ended, fmt.Sprintf("\n- %s: %s", &held, holdNote(&h.Hold)))
 		}
 	}
@@ -57,12 +57,4 @@ func (r *releaser) describeEnding(holds []admin.Intent, kept losingVersions) str
 		return "It would end this, but only if it was set with --zone:" + strings.Join(ended, "")
 	}
 	return "It would end:" + strings.Join(ended, "")
-}
-
-// includes reports whether h is one of the holds. The status omits the alias if the worker has one site at the path.
-func (k losingVersions) includes(h admin.Intent) bool {
-	if h.Alias == "" {
-		return k.has(h.Context)
-	}
-	return k.covers(&admin.Context{Path: h.Context, Aliases: []string{h.Alias}})
 }

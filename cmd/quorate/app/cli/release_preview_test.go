@@ -6,16 +6,15 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-func TestPreviewOfAReleaseOmitsTheHoldsThatStay(t *testing.T) {
+func TestPreviewOfAReleaseListsTheHoldsOfItsWorker(t *testing.T) {
 	holds := []admin.Intent{
-		{Route: "w1", Context: "/shop", Alias: "a.example", Hold: admin.Hold{Mode: "drain"}},
+		{Route: "w2", Context: "/shop", Alias: "a.example", Hold: admin.Hold{Mode: "drain"}},
 		{Route: "w1", Context: "/shop", Alias: "b.example", Hold: admin.Hold{Mode: "drain"}},
 	}
-	kept := losingVersions{{Context: "/shop", Alias: "a.example", Drained: true}, {Context: "/shop", Alias: "b.example"}}
 	r := &releaser{holdTarget: holdTarget{worker: "w1"}}
-	wantText(t, r.describeEnding(holds, kept), "It would end:\n- b.example/shop of w1: drain...")
+	wantText(t, r.describeEnding(holds), "It would end:\n- b.example/shop of w1: drain...")
 	r.ForZone = true
-	wantText(t, r.describeEnding(holds, kept), "It would end this, but only if it was set with --zone:\n- b.example/shop of w1: drain...")
+	wantText(t, r.describeEnding(holds), "It would end this, but only if it was set with --zone:\n- b.example/shop of w1: drain...")
 }
 
 func TestPreviewOfAReleaseNeedsTheReadinessOnlyForAWholeWorker(t *testing.T) {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -44,7 +43,6 @@ func (g *globals) resolveSelector(ctx context.Context, id appid.ID, balancer str
 		return admin.Selector{Host: id.Host, Path: string(id.Path), Balancer: balancer}, nil
 	}
 	site, _, err := admin.ResolveSelector.Call(ctx, g.client, admin.SelectorRequest{Context: id.String(), Balancer: balancer})
-	site.Path = cmp.Or(site.Path, string(id.WithoutFinalSlash().Path)) // a replica of 0.8.0 returns none
 	return site, err
 }
 

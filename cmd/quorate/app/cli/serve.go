@@ -22,6 +22,7 @@ import (
 )
 
 func serveCommand(g *globals) *cobra.Command {
+	var finalize bool
 	c := &cobra.Command{
 		Use:        "serve",
 		Short:      "Run a replica",
@@ -56,6 +57,7 @@ immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.
 			}
 			defer o.Logs.Close()
 			o.Command = os.Args
+			o.Finalize = finalize
 			o.Predecessor = predecessor
 			if textfmt.IsTerminal(g.stderr) {
 				o.Ready = func(listening admin.Addresses, workers int) {
@@ -67,6 +69,7 @@ immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.
 		},
 	}
 	g.addConfigFlags(c)
+	c.Flags().BoolVar(&finalize, "finalize", false, "raise older data to log schema 10, that of 0.9.0, without a routing check")
 	return c
 }
 

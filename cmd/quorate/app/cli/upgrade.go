@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
-	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 )
 
@@ -28,10 +27,7 @@ func upgradeCommand(g *globals) *cobra.Command {
 		Short: "Enable the features that need the new log schema",
 		Long: `Run this when all replicas run the new version and you trust it. Afterwards, the
 previous release can neither start with this data nor join the cluster. On a
-terminal, the command prompts for confirmation.
-
-After an upgrade from 0.8.0 or earlier, the command lists the requests that will
-be routed differently. It is refused if clients have recently sent any of them.`,
+terminal, the command prompts for confirmation.`,
 		Example: examples,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -55,30 +51,22 @@ be routed differently. It is refused if clients have recently sent any of them.`
 			return g.printResult(raw, "Finalized at index %d: the cluster has moved from log schema %d to %d.", did.Index, did.From, did.To)
 		},
 	}
-	finalize.Flags().BoolVar(&dry, "dry-run", false, "only check that all replicas are ready for it, and list what changes")
-	finalize.Flags().BoolVar(&force, "force", false, "finalize even if that changes the routing of recent requests")
+	finalize.Flags().BoolVar(&dry, "dry-run", false, "only check that all replicas are ready for it")
+	finalize.Flags().BoolVar(&force, "force", false, "skip the routing check; only the finalization of 0.9.0 has one")
 	finalize.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	g.addClientFlags(finalize)
 	c.AddCommand(finalize)
 	return c
 }
 
-// finalize calls the API, and prints the changes of the routing that it returns, also with a refusal.
+// finalize calls the API. A refused upgrade of a package leaves this program beside replicas of 0.9.0, so it
+// prints the reasons with which their routing check refuses.
 func (g *globals) finalize(ctx context.Context, q admin.FinalizeRequest) (admin.Finalized, []byte, error) {
 	did, raw, err := admin.FinalizeUpgrade.Call(ctx, g.client, q)
-	lines := did.Routing.Describe()
 	if refusal, ok := errors.AsType[*endpoint.Error](err); ok {
-		lines = refusal.Notes
-	}
-	if len(lines) > 0 && (g.output != "json" || err != nil) {
-		w := g.stdout
-		if err != nil {
-			w = g.stderr
-		}
-		fmt.Fprintln(w, "The finalization changes the routing:")
-		for _, line := range lines {
-			fmt.Fprintln(w, textfmt.Fold(w, "- "+line, "  "))
-		}
+		g.printNotes(refusal.Notes)
+	} else if err == nil && q.DryRun && did.From < fsm.MinSchema {
+		g.printWarning("this finalization can change the routing of rare requests; to list them, add --dry-run -o json, or use quorate 0.9.0")
 	}
 	return did, raw, err
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -133,23 +132,6 @@ func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyR
 	return q, nil
 }
 
-// losingReleases returns the commands that end the drains of losing versions on the workers of a request.
-func losingReleases(why *admin.Why, workers []admin.Worker) (commands []textfmt.CommandLine) {
-	byHost := map[string][]string{}
-	for _, w := range workers {
-		for _, c := range w.Contexts {
-			hasLost := c.Path == why.Context && c.Hold != nil && c.Hold.ByRollout
-			if hasLost && slices.ContainsFunc(why.Steps, func(s admin.Step) bool { return s.Worker == w.Route }) {
-				byHost[c.Host] = append(byHost[c.Host], w.Route)
-			}
-		}
-	}
-	for _, host := range slices.Sorted(maps.Keys(byHost)) {
-		commands = append(commands, textfmt.Command("quorate", "release").Operands(byHost[host]...).Flag("--context", host+why.Context))
-	}
-	return commands
-}
-
 // releaseFor returns the command that ends the drains and holds that make a request fail, and
 // reports whether there are any.
 func releaseFor(why *admin.Why) (textfmt.CommandLine, bool) {
@@ -239,9 +221,6 @@ its routing and the events around it. This requires the drain role.`,
 			}
 			if release, ok := releaseFor(&why); ok && q.At == "" {
 				fmt.Fprintln(g.stdout, "To end a drain or hold:", release)
-				for _, release := range losingReleases(&why, g.knownWorkers(cmd.Context())) {
-					fmt.Fprintln(g.stdout, "To return a version that has lost a rollout:", release)
-				}
 			}
 			if why.Status != nil && *why.Status == http.StatusServiceUnavailable && why.Context != "" && q.At == "" {
 				live, _ := g.liveVersionsAt(cmd.Context(), appid.ID{Host: q.Host, Path: fsm.Path(why.Context)}, "") // an error only omits the advice

@@ -420,8 +420,6 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 			i := holdTarget{worker: x.Route, Path: k.Path}
 			if k.Hold.AllWorkers {
 				i.worker = ""
-			} else if k.Hold.ByRollout {
-				i.Alias = k.Host // another site's version at this path must stay out
 			}
 			t.Note(holdNote(k.Hold) + ".")
 			t.Command("To release", i.releaseCommandLine())

@@ -20,7 +20,19 @@ import (
 )
 
 // Explain is like the function Explain. It gives each worker the status that it has in p.Workers.
+// A table cannot route a state below fsm.MinSchema, so it explains a raised copy of such a state, and says so.
 func (p *Past) Explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
+	if p.Table.State().Schema() >= fsm.MinSchema {
+		return p.explain(q, settings)
+	}
+	raised, _ := fsm.Preview(p.State, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.MinSchema})
+	why := NewPast(raised, p.Index, p.Instant, p.Picture).explain(q, settings)
+	note := fmt.Sprintf("this state has log schema %d, and is routed as if it were raised to %d; the replicas may have routed it differently", p.State.Schema(), fsm.MinSchema)
+	why.Steps = slices.Insert(why.Steps, 0, admin.Step{Step: "upgrade", Detail: note})
+	return why
+}
+
+func (p *Past) explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
 	why := Explain(p.Table, p.Index, p.Instant, q, settings, func(c *route.Candidate) {
 		switch f := p.Picture.Reachability(fsm.JVMRoute(c.Route)); {
 		case c.Status == route.StatusSuspect:

@@ -15,6 +15,7 @@ import (
 // The last step describes the response, even if the only worker is unresponsive.
 func TestExplainReportsUnhealthyWorker(t *testing.T) {
 	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1000, Commands: []fsm.Command{
+		{Op: fsm.OpSchema, Version: fsm.SchemaVersion},
 		{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: "10.0.1.21", Port: 8080, MaxAttempts: 1}},
 		{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}},
 		{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: 100},
@@ -58,6 +59,7 @@ func TestExplainAppliesRules(t *testing.T) {
 		{PathRegex: "^/go/(.*)", When: []fsm.Condition{{Header: "X-Beta", Equals: "1"}, {Cookie: "a"}}, RewritePath: "/$1"},
 	}
 	state, results, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1000, Commands: []fsm.Command{
+		{Op: fsm.OpSchema, Version: fsm.SchemaVersion},
 		{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, {Op: fsm.OpSettings, Origin: fsm.FromOperator, By: "ops", Settings: &s}}})
 	if err != nil || results[1].Mess != "" {
 		t.Fatal(err, results)
@@ -94,6 +96,7 @@ func TestExplainReportsAuthentication(t *testing.T) {
 		{PathPrefix: "/shop", Auth: fsm.Auth{Type: "basic", File: "/etc/users"}},
 	}
 	state, results, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1000, Commands: []fsm.Command{
+		{Op: fsm.OpSchema, Version: fsm.SchemaVersion},
 		{Op: fsm.OpSchema, Version: fsm.SchemaVersion},
 		{Op: fsm.OpSettings, Origin: fsm.FromOperator, By: "ops", Settings: &settings},
 		{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: "10.0.1.21", Port: 8080, MaxAttempts: 1}},

@@ -233,10 +233,6 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 	if err != nil {
 		return nil, nil, err
 	}
-	if !o.replica.State().State.RoutesExplicitly() {
-		next = sharedsettings.InTransition(next)
-		changes = sharedsettings.Changes(now, next)
-	}
 	if len(next.FloatingIPs) > 0 {
 		if err := requireFloatingIPSupport(next.FloatingIPs, now.FloatingIPs); err != nil {
 			return nil, nil, err

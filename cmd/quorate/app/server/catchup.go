@@ -19,7 +19,7 @@ const catchUpTimeout = 3 * time.Second
 // catchUpState freezes the routing table until this replica has applied everything that was
 // committed before it started. The missed entries pass through outdated addresses and applications,
 // which must not be used for routing. Until then the replica routes with the state it had at
-// shutdown, or not at all if its data directory is empty.
+// shutdown, or not at all if its data directory is empty or older than fsm.MinSchema.
 type catchUpState struct {
 	done     chan struct{} // closed once the routing table follows the log
 	checking atomic.Bool   // the first application health checks after the catch-up are running
@@ -47,6 +47,9 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 		return s.hasState.Load() && time.Since(began) > catchUpTimeout && canSkipCatchUp(s.replica.Status().LeaderName, s.replica.State().Index, s.replica.Members())
 	})
 	if err != nil {
+		return err
+	}
+	if err := s.awaitMinSchema(ctx); err != nil {
 		return err
 	}
 	s.catchUp.learning.Store(!s.cfg.Standalone() && s.lacksProvisionalWorkers(ctx))

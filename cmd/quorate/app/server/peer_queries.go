@@ -40,8 +40,6 @@ func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.Ra
 		return s.concurrency.Report(), nil
 	case topicDemand:
 		return s.proxy.Table().Locality().Report(time.Now()), nil
-	case topicAffected:
-		return s.affectedRequests(), nil
 	case topicObservations:
 		return decodeAndCall(body, s.supplyObservations)
 	case topicCounters:

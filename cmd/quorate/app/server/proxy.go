@@ -102,8 +102,10 @@ func (s *Server) openTraffic() error {
 	}
 	s.applicationErrors = cachePerSecond(s.proxy.ApplicationErrors)
 	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[clusterstatus.ContextCache])}
-	s.endRound(nil, nil)              // start with an equal share of each concurrency limit
-	s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet
+	s.endRound(nil, nil) // start with an equal share of each concurrency limit
+	if s.hasState.Load() {
+		s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet
+	}
 	s.eventLog.Reset(s.replica.State().Index)
 	return nil
 }

@@ -27,6 +27,7 @@ func (s *Server) openReplica() error {
 		Name:              c.Replica.Name,
 		Zone:              c.Replica.Zone,
 		Version:           s.options.Version,
+		Finalize:          s.options.Finalize,
 		Join:              c.Cluster.Join,
 		BootstrapExpect:   c.Cluster.BootstrapExpect,
 		Permanent:         c.Cluster.PermanentReplicas,
@@ -96,7 +97,9 @@ func (s *Server) openReplica() error {
 			return localconfig.Error{Err: err}
 		}
 	}
-	s.hasState.Store(c.Standalone() || s.replica.State().Index > 0)
+	boot := s.replica.State()
+	isNewStandalone := c.Standalone() && boot.Index == 0
+	s.hasState.Store(isNewStandalone || boot.State.Schema() >= fsm.MinSchema)
 	s.cluster = wiring.Cluster{Replica: s.replica}
 	if c.Standalone() {
 		return nil

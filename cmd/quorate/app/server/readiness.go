@@ -24,6 +24,8 @@ func (s *Server) notReady() []string {
 	}
 	if s.replica.ClusterID() == "" {
 		reasons = append(reasons, "cluster not formed")
+	} else if s.isBelowMinSchema() {
+		reasons = append(reasons, "log schema not raised yet")
 	} else if !s.hasState.Load() {
 		reasons = append(reasons, "workers not known yet")
 	} else if !s.catchUp.isDone() || (!s.cfg.Standalone() && s.replica.Pauses() != int(s.handledPauses.Load())) {

@@ -21,6 +21,7 @@ type Survivor struct{ s *Server }
 
 // OpenSurvivor opens the data directory and the cluster ports. The caller must call Close.
 func OpenSurvivor(o Options) (*Survivor, error) {
+	o.Finalize = true // opens the data of every release, and raises nothing, because the replica does not run
 	v := &Survivor{New(o)}
 	if err := v.s.openReplica(); err != nil {
 		return nil, errors.Join(err, v.Close())

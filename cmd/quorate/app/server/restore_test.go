@@ -68,9 +68,9 @@ func TestBackupWithNewerSettingsIsRefused(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	settings.Applications = []fsm.Application{{Context: "/shop", WaitWorker: new(5)}}
 	backup := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings})
-	older, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.AutomaticSchema})
-	if err := checkBackupSupported(older, backup); !strings.Contains(fmt.Sprint(err), "wait_worker") {
-		t.Errorf("before the finalization: %v", err)
+	older, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 9})
+	if err := checkBackupSupported(older, backup); !strings.Contains(fmt.Sprint(err), "cannot be restored") {
+		t.Errorf("with an earlier schema: %v", err)
 	}
 	if err := checkBackupSupported(statetest.Newest(t), backup); err != nil {
 		t.Error(err)

@@ -47,6 +47,7 @@ type Options struct {
 	ConfigFile string                         // path from which Config was loaded
 	Reload     func() (*config.Config, error) // rereads the configuration for a reload
 	Logs       *logging.Log
+	Finalize   bool // see raftnode.Config.Finalize
 
 	// Command is the command line with which the replica restarts in place. If it is empty, it cannot.
 	Command     []string

@@ -55,6 +55,9 @@ func (s *Server) awaitStart(ctx context.Context) error {
 	if t.Predecessor == nil {
 		return nil
 	}
+	if err := s.checkPredecessorFinalized(ctx); err != nil {
+		return err
+	}
 	if err := s.openAccessLog(); err != nil { // the predecessor could not open it again either
 		return err
 	}

@@ -5,18 +5,69 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// awaitRaise returns the state once it has fsm.AutomaticSchema. That takes about a second after the start of a new
-// cluster, or of one with older data, unless a member holds it up.
+// isBelowMinSchema reports whether the replica has no state to route with until the log schema is raised.
+func (s *Server) isBelowMinSchema() bool {
+	return !s.hasState.Load() && s.replica.State().State.Schema() < fsm.MinSchema
+}
+
+// awaitMinSchema blocks while isBelowMinSchema is true.
+func (s *Server) awaitMinSchema(ctx context.Context) error {
+	for s.isBelowMinSchema() {
+		if err := syncutil.Sleep(ctx, 10*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// archiveDelay is how long the archive of a running replica can lack an entry that it has applied.
+const archiveDelay = 2 * time.Second
+
+// checkPredecessorFinalized refuses a restart in place before the predecessor stops anything, if its state is
+// too old. The predecessor has locked the Raft log, so this reads its archive. If that is unreadable,
+// raftnode.Open refuses the state later, and the predecessor resumes.
+func (s *Server) checkPredecessorFinalized(ctx context.Context) error {
+	if s.options.Finalize {
+		return nil
+	}
+	for began := time.Now(); ; {
+		state, err := lastArchivedState(s.cfg.Replica.DataDir)
+		switch {
+		case err != nil || state.ClusterID() == "" || state.Schema() >= fsm.MinSchema:
+			return nil
+		case time.Since(began) > archiveDelay:
+			return raftnode.NotFinalizedError(state)
+		}
+		if err := syncutil.Sleep(ctx, archiveDelay/10); err != nil {
+			return err
+		}
+	}
+}
+
+func lastArchivedState(dataDir string) (*fsm.State, error) {
+	r, err := archive.OpenReader(dataDir)
+	if err != nil {
+		return nil, err
+	}
+	state, _, err := r.StateAt(history.LastIndex(r))
+	return state, err
+}
+
+// awaitRaise returns the state once it has fsm.MinSchema. That takes about a second after the start of a new
+// cluster, or of one with older data and --finalize, unless a member holds it up.
 func (o operator) awaitRaise(ctx context.Context) (*fsm.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	for range syncutil.Every(ctx, 20*time.Millisecond) {
-		if s := o.replica.State().State; s.Schema() >= fsm.AutomaticSchema {
+		if s := o.replica.State().State; s.Schema() >= fsm.MinSchema {
 			return s, nil
 		}
 	}
@@ -35,13 +86,6 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q admi
 	}
 	if why := clusterstatus.WhyNotRaise(o.replica.Members(), fsm.SchemaVersion); why != "" {
 		return out, &admin.Refused{Detail: why}
-	}
-	out.Routing, err = o.collectRoutingChanges(ctx, now)
-	if err != nil {
-		return out, err
-	}
-	if refusal := out.Routing.Refusal(); refusal != nil && !q.Force {
-		return out, refusal
 	}
 	raise := fsm.Command{Op: fsm.OpSchema, Version: out.To}
 	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{raise}, by, source, q.DryRun)

@@ -28,8 +28,8 @@ func TestFinalizationProposesTheNewestSchema(t *testing.T) {
 		from          uint16
 		dry, proposes bool
 	}{
-		{fsm.AutomaticSchema, true, false},
-		{fsm.AutomaticSchema, false, true},
+		{fsm.MinSchema, true, false},
+		{fsm.MinSchema, false, true},
 		{fsm.SchemaVersion, false, false},
 	} {
 		got, err := finalize(stateWithSchema(c.from), nil, c.dry)

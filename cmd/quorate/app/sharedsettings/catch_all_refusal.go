@@ -71,8 +71,7 @@ type catchAllApplication struct {
 
 func newCatchAllCheck(before, after *fsm.State) *catchAllCheck {
 	c := &catchAllCheck{after: after, settled: map[catchAllApplication]bool{}}
-	// Until the upgrade is finalized, a replica can return to a release that does not accept "*".
-	if !after.RoutesExplicitly() || after.Settings().UseAlias == "false" {
+	if after.Settings().UseAlias == "false" {
 		return c
 	}
 	c.named = namedBalancers(after.Settings())

@@ -55,7 +55,6 @@ func TestStaticWorkerWithoutHostsMustNotShareANamedSite(t *testing.T) {
 	rule := func(r fsm.Rule) func(*fsm.Settings) { return func(s *fsm.Settings) { s.Rules = []fsm.Rule{r} } }
 	existing := config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Load: 100}
 	for name, c := range map[string]struct {
-		schema    uint16
 		alias     string
 		settings  func(*fsm.Settings)
 		exists    bool
@@ -73,7 +72,6 @@ func TestStaticWorkerWithoutHostsMustNotShareANamedSite(t *testing.T) {
 		"unchanged":             {workers: api + "}", exists: true},
 		"a further pool member": {workers: api + `}, {name: api-2, url: "http://10.0.0.6:9000", contexts: [/api]}`, exists: true},
 		"a stock server":        {workers: api + "}", alias: "localhost"},
-		"before finalization":   {workers: api + "}", schema: 9},
 		"aliases are ignored":   {workers: api + "}", settings: func(s *fsm.Settings) { s.UseAlias = "false" }},
 		"its balancer is named": {workers: api + ", balancer: api}", settings: rule(fsm.Rule{PathPrefix: "/api", Action: "route", Balancer: "api"})},
 		"the site's is named":   {workers: api + "}", settings: rule(fsm.Rule{Hosts: []string{"staging.example"}, Action: "route", Balancer: "shop"})},
@@ -87,7 +85,7 @@ func TestStaticWorkerWithoutHostsMustNotShareANamedSite(t *testing.T) {
 		if c.settings != nil {
 			c.settings(&settings)
 		}
-		before := statetest.MustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: cmp.Or(c.schema, fsm.SchemaVersion)},
+		before := statetest.MustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion},
 			fsm.Command{Op: fsm.OpSettings, Settings: &settings},
 			fsm.Command{Op: fsm.OpConfig, Route: "shop-1", Config: &fsm.NodeConfig{Balancer: "shop", Type: "http", Host: "10.0.0.1", Port: 80}},
 			fsm.Command{Op: fsm.OpEnable, Route: "shop-1", Aliases: []string{cmp.Or(c.alias, "shop.example")}, Contexts: []fsm.Path{"/"}})

@@ -15,7 +15,6 @@ import (
 type settingsDrift struct {
 	cfg      *config.Config
 	settings *fsm.Settings
-	schema   uint16
 	keys     map[string]string
 }
 
@@ -39,13 +38,10 @@ func (c *Drift) Keys(conf *config.Config, now *fsm.State) map[string]string {
 
 func (c *Drift) differentSettings(conf *config.Config, now *fsm.State) map[string]string {
 	log := now.Settings()
-	if last := c.settings.Load(); last != nil && last.cfg == conf && last.settings == log && last.schema == now.Schema() {
+	if last := c.settings.Load(); last != nil && last.cfg == conf && last.settings == log {
 		return last.keys
 	}
 	own := FromConfig(conf.Shared, conf.Voters())
-	if !now.RoutesExplicitly() {
-		own = InTransition(own)
-	}
 	compared := *log
 	if !conf.Given("shared.rules") {
 		compared.Rules = nil // their difference would be slow to describe, and is not reported
@@ -59,7 +55,7 @@ func (c *Drift) differentSettings(conf *config.Config, now *fsm.State) map[strin
 			keys[d.Key] = describeDrift(d)
 		}
 	}
-	c.settings.Store(&settingsDrift{conf, log, now.Schema(), keys})
+	c.settings.Store(&settingsDrift{conf, log, keys})
 	return keys
 }
 

@@ -203,25 +203,6 @@ func TestChangeThatOpensNothingIsAccepted(t *testing.T) {
 	}
 }
 
-func TestRulesAreJudgedByTheRoutingBeforeTheFinalization(t *testing.T) {
-	earlier := statetest.MustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: 9})
-	before := clusterWith(t, earlier, "shop shop.example /")
-	for shared, remainsOpen := range map[string]bool{
-		"rules: [ADMIN]": false,
-		"rules: [{action: route, balancer: shop}, {OF_SHOP, path_prefix: /a, action: reject}]": false,
-		"use_alias: false, rules: [ADMIN]": true,
-	} {
-		after := withShared(t, before, shared)
-		got := describeHazards(before, after)
-		if got == "" || strings.Contains(got, "upgrade finalize") == remainsOpen {
-			t.Errorf("%s: got %q", shared, got)
-		}
-		if open := OpenRulesAfterUpgrade(after); (len(open) > 0) != remainsOpen {
-			t.Errorf("%s: after the upgrade, got %v", shared, open)
-		}
-	}
-}
-
 func TestRuleOfARetiredNameCausesOnlyAWarning(t *testing.T) {
 	for shared, isRefused := range map[string]bool{
 		"SHOP_SITE, rules: [ADMIN]": false,

@@ -44,12 +44,6 @@ func OpenRulesOfFile(c *config.Config) []OpenRule {
 	return list
 }
 
-// OpenRulesAfterUpgrade is like OpenRules for the state that finalizing the upgrade leaves.
-func OpenRulesAfterUpgrade(s *fsm.State) []OpenRule {
-	list, _ := OpenRules(proxy.TableOf(withNewestSchema(s)))
-	return list
-}
-
 // findOpenRules is like OpenRules, but includes the stated bypasses.
 func findOpenRules(t *route.Table, search *route.BypassSearch) (list []OpenRule) {
 	for _, x := range overriddenRestrictions(t.State()) {
@@ -64,23 +58,7 @@ func findOpenRules(t *route.Table, search *route.BypassSearch) (list []OpenRule)
 		list = append(list, OpenRule{RuleBypass: x, Effect: describeBypass(x), remedy: remedyForBypass(x), exemption: exemptionFor(x)})
 	}
 	slices.SortStableFunc(list, func(a, b OpenRule) int { return a.Rule - b.Rule })
-	if t.InTransition() && len(list) > 0 {
-		suggestFinalizing(list, OpenRulesAfterUpgrade(t.State()))
-	}
 	return list
-}
-
-// suggestFinalizing extends the remedies of the rules that are not among those that remain open after the upgrade.
-func suggestFinalizing(list, remaining []OpenRule) {
-	remains := map[accessKey]bool{}
-	for _, x := range remaining {
-		remains[accessKey{x.Rule, x.Key}] = true
-	}
-	for i, x := range list {
-		if !x.IsStated && !remains[accessKey{x.Rule, x.Key}] {
-			list[i].remedy += ". `quorate upgrade finalize` also ends this"
-		}
-	}
 }
 
 func overriddenRestrictions(s *fsm.State) []config.OverriddenRestriction {
@@ -88,7 +66,7 @@ func overriddenRestrictions(s *fsm.State) []config.OverriddenRestriction {
 	for i, r := range s.Settings().Rules {
 		rules[i] = ruleInFile(r)
 	}
-	return config.OverriddenRestrictions(rules, !s.RoutesExplicitly())
+	return config.OverriddenRestrictions(rules)
 }
 
 func ruleName(index int) string { return fmt.Sprintf("shared.rules[%d]", index) }

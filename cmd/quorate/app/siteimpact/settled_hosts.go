@@ -16,7 +16,7 @@ func settledHosts(before, after *fsm.State) map[string]bool {
 	was, is := before.Settings(), after.Settings()
 	changesOnlySites := slices.Equal(was.ChangedKeys(is), []string{"shared.sites"})
 	hasDirectingRule := slices.ContainsFunc(is.Rules, func(r fsm.Rule) bool { return directsRequests(&r) })
-	if !changesOnlySites || hasDirectingRule || !after.RoutesExplicitly() {
+	if !changesOnlySites || hasDirectingRule {
 		return nil
 	}
 	changed := slices.Concat(changedHosts(was.Sites, is.Sites), aliasesOnlyIn(before, after), aliasesOnlyIn(after, before))

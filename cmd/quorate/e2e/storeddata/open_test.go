@@ -3,9 +3,11 @@
 package storeddata
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/test/buildcache"
 	"github.com/quorate/quorate/test/e2ekit"
 )
 
@@ -33,10 +36,13 @@ func TestDataDirectoriesOpenWhole(t *testing.T) {
 		c := newCluster(t, f.replicas)
 		f.unpack(t, c.Dir)
 		stored := mustReadBackup(t, c.Dir)
-		for i := range c.Replicas {
+		for i, r := range c.Replicas {
+			if f.schema < fsm.MinSchema {
+				r.Command = func(cmd *exec.Cmd) { cmd.Args = append(cmd.Args, "--finalize") }
+			}
 			c.StartReplica(i)
 		}
-		awaitAutomaticSchema(c)
+		awaitMinSchema(c)
 		e2ekit.AwaitCLI(t, c, "workers weight green-1 70%", 0)
 
 		for i, r := range c.Replicas {
@@ -48,7 +54,7 @@ func TestDataDirectoriesOpenWhole(t *testing.T) {
 			if s.ClusterID() != stored.ClusterID() || s.WeightOf("green-1") != 70 {
 				t.Errorf("%s: cluster %s and weight %d, want %s and 70", r.Name, s.ClusterID(), s.WeightOf("green-1"), stored.ClusterID())
 			}
-			if want := max(f.schema, fsm.AutomaticSchema); s.Schema() != want {
+			if want := max(f.schema, fsm.MinSchema); s.Schema() != want {
 				t.Errorf("%s: schema version %d, want %d", r.Name, s.Schema(), want)
 			}
 		}
@@ -63,6 +69,54 @@ func TestDataDirectoriesOpenWhole(t *testing.T) {
 				return nil
 			})
 			verifyArchive(t, r.Dir)
+		}
+	})
+}
+
+// Without --finalize, a replica refuses the directory of a release before the previous one, and changes no file.
+func TestOlderDirectoriesAreRefusedUnchanged(t *testing.T) {
+	t.Parallel()
+	forEachFixture(t, func(t *testing.T, f fixture) {
+		c := newCluster(t, f.replicas)
+		f.unpack(t, c.Dir)
+		for _, r := range c.Replicas {
+			if f.schema >= fsm.MinSchema {
+				break // TestDataDirectoriesOpenWhole starts these without the flag
+			}
+			before := readFiles(t, r.Dir)
+			ctx, cancel := context.WithTimeout(t.Context(), e2ekit.Timeout)
+			cmd := exec.CommandContext(ctx, e2ekit.Binary, "serve", "--config", r.File)
+			output, err := cmd.CombinedOutput()
+			cancel()
+			if cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(output), "--finalize") {
+				t.Errorf("%s: %v: %s", r.Name, err, output)
+			}
+			if after := readFiles(t, r.Dir); after != before {
+				t.Errorf("%s: the files were\n%s\nand are\n%s", r.Name, before, after)
+			}
+		}
+	})
+}
+
+// readFiles returns the names and checksums of the files in a directory.
+func readFiles(t *testing.T, dir string) string {
+	t.Helper()
+	files, err := buildcache.Fingerprint(os.DirFS(dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// `replay why` finds a worker in the state of every release, and says if it has raised a copy for that.
+func TestHistoriesExplainARequest(t *testing.T) {
+	t.Parallel()
+	forEachFixture(t, func(t *testing.T, f fixture) {
+		root := t.TempDir()
+		f.unpack(t, root)
+		output := e2ekit.Run(t, "replay", "why", "--dir", filepath.Join(root, "lb1"), "http://wiki.example/wiki/")
+		if !strings.Contains(output, "wiki-1") || strings.Contains(output, "were raised") != (f.schema < fsm.MinSchema) {
+			t.Error(output)
 		}
 	})
 }
@@ -103,7 +157,7 @@ func TestBackupsRestoreIntoANewCluster(t *testing.T) {
 		}
 		c := newCluster(t, 1)
 		c.StartAll()
-		awaitAutomaticSchema(c)
+		awaitMinSchema(c)
 		c.Must(tryCLI(c, 0, "restore", filepath.Join(dir, backupName), "--yes"))
 
 		s, err := fetchState(c, 0)
@@ -142,13 +196,13 @@ func mustReadBackup(t *testing.T, dir string) *fsm.State {
 	return backup.State
 }
 
-// awaitAutomaticSchema waits until every replica has a leader, and at least fsm.AutomaticSchema.
-func awaitAutomaticSchema(c *e2ekit.Cluster) {
+// awaitMinSchema waits until every replica has a leader, and at least fsm.MinSchema.
+func awaitMinSchema(c *e2ekit.Cluster) {
 	c.T.Helper()
 	for i, r := range c.Replicas {
 		e2ekit.WaitFor(c.T, e2ekit.Timeout, "the schema version of "+r.Name, func() error {
 			s, err := c.TryStatus(i)
-			if err == nil && (s.Cluster.Leader == "" || s.Cluster.Schema < fsm.AutomaticSchema) {
+			if err == nil && (s.Cluster.Leader == "" || s.Cluster.Schema < fsm.MinSchema) {
 				err = fmt.Errorf("leader %q, schema version %d", s.Cluster.Leader, s.Cluster.Schema)
 			}
 			return err

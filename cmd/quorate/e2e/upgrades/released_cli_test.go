@@ -92,14 +92,12 @@ var releasedCommands = []releasedCommand{
 	{"replicas remove lb3", 0, "lb3 removed"},
 }
 
-// The CLI of the previous release works with this server, and this CLI with a server of that release. The
-// release before it is not supported, but no command has a reason to fail there.
+// The CLI of the previous release works with this server, and this CLI with a server of that release.
 func TestCheckUpgradeKeepsCommandsWorking(t *testing.T) {
 	t.Parallel()
-	previous, older := e2ekit.BuildCommit(t, previousRelease), e2ekit.BuildCommit(t, olderRelease)
+	previous := e2ekit.BuildCommit(t, previousRelease)
 	t.Run("previous CLI", func(t *testing.T) { runReleasedCommands(t, previous, true) })
 	t.Run("previous server", func(t *testing.T) { runReleasedCommands(t, previous, false) })
-	t.Run("older server", func(t *testing.T) { runReleasedCommands(t, older, false) })
 }
 
 func runReleasedCommands(t *testing.T, released string, upgradeServers bool) {

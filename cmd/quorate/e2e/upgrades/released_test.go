@@ -4,21 +4,17 @@ package upgrades
 
 import (
 	"fmt"
-
-	"errors"
 	"os/exec"
-	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/fsm"
-
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
 )
 
 // finalizeOutput is a part of what `upgrade finalize` prints after an upgrade.
-var finalizeOutput = fmt.Sprintf("from log schema %d to %d", fsm.AutomaticSchema, fsm.SchemaVersion)
+var finalizeOutput = fmt.Sprintf("from log schema %d to %d", fsm.MinSchema, fsm.SchemaVersion)
 
 // The release from which a rolling upgrade is supported, and the one before it.
 var (
@@ -77,51 +73,4 @@ func TestCheckUpgradeContinuesARollout(t *testing.T) {
 	c.WantOutput("rollout promote /shop", 0, "at 100%")
 	c.WantOutput("rollout finish /shop", 0, "No new sessions for w1")
 	checkUpgraded(t, c, clients, previousRelease)
-}
-
-// While a replica of an older release runs, the upgraded ones serve clients and workers, and refuse operators'
-// changes. After the raise of the schema, that release refuses the data without damaging it.
-func TestCheckUpgradeBesideAnOlderRelease(t *testing.T) {
-	t.Parallel()
-	c, clients := startReleasedCluster(t, olderRelease)
-	c.UpgradeReplica(0)
-	for i := 1; i < len(c.Replicas); i++ {
-		obstacle := c.Replicas[i].Name + " runs version"
-		e2ekit.AwaitCLI(t, c, "hold w1", 1, "nothing was changed", obstacle, "upgrade it first")
-		c.WantOutput("status", 0, "changes are refused")
-		c.StartWorker("guest-"+c.Replicas[i].Name, "/guest")
-		c.CheckSameState()
-		c.UpgradeReplica(i)
-	}
-	e2ekit.AwaitCLI(t, c, "workers weight w2 50%", 0)
-	checkUpgraded(t, c, clients, olderRelease)
-
-	c.StopReplica(2)
-	c.Replicas[2].Command, c.ExpectedError = releaseCommand(t, olderRelease), "schema version"
-	c.StartReplica(2)
-	e2ekit.WaitFor(t, e2ekit.Timeout, "the release to refuse the data", func() error {
-		if said := c.Replicas[2].Said(3); c.Replicas[2].Running() || !strings.Contains(said, "newer version") {
-			return errors.New(said)
-		}
-		return nil
-	})
-	c.Replicas[2].Command = nil
-	c.StartReplica(2)
-	c.AwaitHealthy(0, 1, 2)
-	c.CheckSameState()
-}
-
-// A dead member holds up the raise of an old schema until it is removed, as the refusal says.
-func TestCheckUpgradeWithADeadMember(t *testing.T) {
-	t.Parallel()
-	c, clients := startReleasedCluster(t, olderRelease)
-	c.UpgradeReplica(0)
-	c.UpgradeReplica(1)
-	c.StopReplica(2)
-	removal := "replicas remove " + c.Replicas[2].Name
-	e2ekit.AwaitCLI(t, c, "workers weight w2 50%", 1, "nothing was changed", "`quorate "+removal)
-	e2ekit.AwaitCLI(t, c, removal+" --yes", 0)
-	e2ekit.AwaitCLI(t, c, "workers weight w2 50%", 0)
-	clients.WaitRequests(400)
-	t.Logf("figure: %s", clients.Stop())
 }

@@ -85,7 +85,7 @@ func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Clus
 	}
 }
 
-// A version that the previous release has rolled back stays drained through the upgrade, the finalization and the restore
+// A version that the previous release has rolled back gets no new sessions through the upgrade, the finalization and the restore
 // of that release's backup, and its unfinished roll continues.
 func TestCheckUpgradeKeepsARollbackAndARoll(t *testing.T) {
 	t.Parallel()
@@ -106,7 +106,7 @@ func TestCheckUpgradeKeepsARollbackAndARoll(t *testing.T) {
 		c.WantOutput("backup "+backup, 0)
 		for i := range c.Replicas {
 			c.UpgradeReplica(i)
-			e2ekit.AwaitCLI(t, c, "workers green1", 0, "rolled back")
+			e2ekit.AwaitCLI(t, c, "workers green1", 0, "is not live")
 			c.CheckSameState()
 		}
 		for _, command := range []string{"upgrade finalize", "restore --yes " + backup, "rollout finish /news"} {

@@ -22,18 +22,8 @@ import (
 // keeps every acknowledged change, whichever version wrote it to the log or to a snapshot.
 func TestCheckUpgradeDowngradeAndUpgradeLosesNothing(t *testing.T) {
 	t.Parallel()
-	t.Run("finalized", func(t *testing.T) { testUpgradeRoundTrip(t, previousRelease) })
-	t.Run("never finalized", func(t *testing.T) { testUpgradeRoundTrip(t, olderRelease) })
-}
-
-// testUpgradeRoundTrip starts with replicas of the previous release, in a cluster that the given one has formed.
-func testUpgradeRoundTrip(t *testing.T, formedBy string) {
-	t.Parallel()
-	c, clients := startReleasedCluster(t, formedBy, "cluster.snapshot_threshold=20")
+	c, clients := startReleasedCluster(t, previousRelease, "cluster.snapshot_threshold=20")
 	released := releaseCommand(t, previousRelease)
-	for i := range c.Replicas {
-		c.RestartWith(i, released)
-	}
 	c.RegisterWorker("busy", e2ekit.StartStubWorkers(t, 1)[0])
 	stopRegistering := startRegisteringContexts(c, "busy")
 	defer stopRegistering()
@@ -52,7 +42,7 @@ func testUpgradeRoundTrip(t *testing.T, formedBy string) {
 	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput)
 	clients.WaitRequests(400)
 	contexts := stopRegistering()
-	checkUpgraded(t, c, clients, formedBy)
+	checkUpgraded(t, c, clients, previousRelease)
 
 	for i, r := range c.Replicas {
 		info := c.Info(i)

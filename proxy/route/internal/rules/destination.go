@@ -42,7 +42,7 @@ func (r *Rule) rejectsBalancer(onlyNamed bool) bool {
 
 // NeedsDestinations reports whether the caller of Match must continue with GuardDestinations.
 func (s *Set) NeedsDestinations(m *Matched) bool {
-	if !s.restrictsBalancers || s.InTransition {
+	if !s.restrictsBalancers {
 		return false
 	}
 	action := m.ruleForKey[keyAction]

@@ -42,7 +42,7 @@ func (tr *trace) addRules(m *Matched) {
 			tr.addCaptures(r)
 		}
 	}
-	if r := m.ruleForKey[keyAction]; m.ServesFiles() && r.Forwards() && len(r.response) > 0 && !m.set.InTransition {
+	if r := m.ruleForKey[keyAction]; m.ServesFiles() && r.Forwards() && len(r.response) > 0 {
 		tr.add("the response_headers of %s apply to its files, but not to a worker's response", r.Name())
 	}
 }

@@ -22,11 +22,10 @@ func TestRuleThatIsPassedOverKeepsOnlyItsProtections(t *testing.T) {
 	protections := []string{"allow_clients", "client_certificate", "redirect_to_https", "auth none", "rate_limit", "X-Removed"}
 	others := []string{"X-Set", "X-Added", "X-Response", "replace_prefix", "compress true", "response_timeout", "ajp_attributes", "error_pages"}
 	for _, c := range []struct {
-		path                    string
-		inTransition, hasOthers bool
-	}{{"/api/x", false, false}, {"/x", false, true}, {"/api/x", true, true}} {
+		path      string
+		hasOthers bool
+	}{{"/api/x", false}, {"/x", true}} {
 		s := compile(fsm.Rule{PathPrefix: "/api", Action: "route"}, last, fsm.Rule{Trace: new(false)})
-		s.InTransition = c.inTransition
 		f, _ := requestWithHeaders(c.path)
 		got := explain(s, f)
 		for _, setting := range append(protections, "trace false") {
@@ -58,15 +57,12 @@ func TestWorkerDoesNotGetTheResponseHeadersOfTheFiles(t *testing.T) {
 		return fsm.HeaderChanges{Set: []fsm.Header{{Name: "Cache-Control", Value: value}}}
 	}
 	s := compile(fsm.Rule{Action: "files", Root: "/srv", Fallback: "workers", ResponseHeaders: lifetime("max-age=60")}, fsm.Rule{ResponseHeaders: lifetime("no-store")})
-	for inTransition, rule := range map[bool]int{false: 1, true: 0} {
-		s.InTransition = inTransition
-		f, _ := requestWithHeaders("/x")
-		var m Matched
-		s.Match(f, &m)
-		m.FallBack()
-		if len(m.Response) != 1 || m.Response[0] != s.List[rule].response[0] {
-			t.Errorf("in transition: %t; got %v", inTransition, m.Response)
-		}
+	f, _ := requestWithHeaders("/x")
+	var m Matched
+	s.Match(f, &m)
+	m.FallBack()
+	if len(m.Response) != 1 || m.Response[0] != s.List[1].response[0] {
+		t.Errorf("got %v", m.Response)
 	}
 }
 

@@ -111,9 +111,7 @@ func DescribeHolds(state *fsm.State, r *fsm.Rollout) string {
 		if c == nil || n.Removed != 0 || r.VersionOf(n) != fsm.NewVersion {
 			continue
 		}
-		if h := cmp.Or(n.Hold, c.Hold); h.IsByRollout() {
-			return string(n.Route) + " may still run the version that has lost: deploy the application there again, or release it with --context"
-		} else if h.Mode != fsm.HoldNone {
+		if h := cmp.Or(n.Hold, c.Hold); h.Mode != fsm.HoldNone {
 			return fmt.Sprintf("%s is drained or held by %s; end that with `%s`", n.Route, cmp.Or(h.By, "an operator"), releaseCommand(r, n, h))
 		}
 	}

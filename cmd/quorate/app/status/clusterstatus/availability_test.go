@@ -146,7 +146,6 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 		"active balancer is down":         {blueGreen.rules(toBalancer("green")).down("w2"), "no_usable_worker: /shop: w2 down"},
 		"testers are not served":          {blueGreen.rules(testers).down("w2"), "no_usable_worker: /shop in the balancer green: w2 down"},
 		"only testers are served":         {blueGreen.rules(testers).app(fsm.OpStop, "w1", "localhost", "/shop"), "no_usable_worker: /shop: w1 has it stopped"},
-		"production is gone":              {none.worker("w2", "green", "localhost", "/shop").rules(testers).atSchema(9), "no_usable_worker: /shop on localhost: w2 reserved by a rule"},
 		"only a balancer for testers":     {none.worker("w2", "green", "localhost", "/shop").rules(testers), ""},
 		"meant only for testers":          {none.worker("w2", "green", "localhost", "/shop").rules(testers, fsm.Rule{PathPrefix: "/shop", Action: "reject"}), ""},
 		"rejected for all":                {one.down("w1").rules(fsm.Rule{PathPrefix: "/shop", Action: "reject"}), ""},

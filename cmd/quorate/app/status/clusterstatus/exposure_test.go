@@ -112,7 +112,7 @@ func TestRolloutListsTheOtherApplicationsOfOnlyItsNewWorkers(t *testing.T) {
 }
 
 func TestExposureIsAProblemButNeverUnhealthy(t *testing.T) {
-	for _, schema := range []uint16{fsm.AutomaticSchema, fsm.SchemaVersion} {
+	for _, schema := range []uint16{fsm.MinSchema, fsm.SchemaVersion} {
 		formed := scenario{{Op: fsm.OpSchema, Version: schema}, {Op: fsm.OpForm, ClusterID: "ours"}}
 		commands := append(formed, blueAndGreen("/", "/billing").rollOut(t, "/billing").operator(fsm.OpDrain, "blue", "/")...)
 		state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: schema, Time: 3000, Commands: commands})

@@ -41,8 +41,7 @@ func TestHostNameWithoutAWorkerIsAProblem(t *testing.T) {
 	}{
 		"running":          {running, ""},
 		"stopped":          {stopped, "its requests are refused"},
-		"kept":             {stopped.app(fsm.OpEnable, "w1", "localhost", "/").atSchema(9), "its requests reach only w1"},
-		"not kept":         {stopped.app(fsm.OpEnable, "w1", "localhost", "/"), "its requests are refused"},
+		"no longer listed": {stopped.app(fsm.OpEnable, "w1", "localhost", "/"), "its requests are refused"},
 		"still registered": {stopped.app(fsm.OpEnable, "w1", "localhost", "/").worker("w3", "blue", "a.example", "/"), ""},
 		"an outage":        {running.then(fsm.Command{Op: fsm.OpExpire, Route: "w1"}), ""},
 		"retired":          {stopped.rules(fsm.Rule{Hosts: []string{"a.example"}, Action: "reject"}), ""},
@@ -113,11 +112,15 @@ func TestListOfRefusedHostsIsLimited(t *testing.T) {
 }
 
 func TestLastHostProblemPointsToFurtherNames(t *testing.T) {
-	s := shop.atSchema(9)
+	s := shop
+	var names []string
 	for i := range maxHostProblems + 1 {
-		s = s.then(fsm.RememberHosts(fmt.Sprintf("old%d.example", i)))
+		names = append(names, fmt.Sprintf("old%d.example", i))
+		s = s.then(fsm.RememberHosts(names[i]))
 	}
-	got := unregisteredHostProblems(analyze(inputOf(s.state(t))))
+	a := analyze(inputOf(s.state(t)))
+	a.RefusedHosts = names
+	got := unregisteredHostProblems(a)
 	if len(got) != maxHostProblems || !strings.HasSuffix(got[len(got)-1].Detail, "refused; `quorate hosts` lists further names") {
 		t.Errorf("got %+v", got)
 	}

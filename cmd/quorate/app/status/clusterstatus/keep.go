@@ -1,6 +1,7 @@
 package clusterstatus
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -52,7 +53,7 @@ func (w View) UnservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string, 
 		return nil
 	}
 	s := w.Table.State()
-	intent := s.EffectiveIntent(worker)
+	intent := cmp.Or(s.Intent(worker), new(fsm.Intent))
 	var releases []fsm.Command // without any, the state keeps its routing table
 	if intent.Hold != (fsm.Hold{}) || len(intent.Contexts) > 0 {
 		releases = append(releases, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker})

@@ -105,8 +105,6 @@ func checkVersion(s *fsm.State, n *fsm.Node, v *fsm.VHost, c *fsm.Context) strin
 		end := textfmt.Command("quorate", "rollout", "set-live").Operands(appid.OfLiveVersion(s, s.LiveVersionsAt(c.Path)[live]).String())
 		return fmt.Sprintf("the live version of %s would not follow %s; stop the workers of other versions, run `%s`, and name the live version again after the move",
 			c.Path, n.Route, end.Flag("--balancer", n.Config.Balancer).Switch("--all", true))
-	case c.Hold.IsByRollout():
-		return fmt.Sprintf("%s has a version of %s that is not live, and would return to service; stop it, or select the other workers with --domain or --worker", n.Route, c.Path)
 	}
 	return ""
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// upgradeNotices returns a notice if a member holds up the automatic raise of the log schema, or if only
+// upgradeNotices returns a notice if a member holds up the raise to fsm.MinSchema, or if only
 // finalizing remains.
 func upgradeNotices(s *fsm.State, members []raftnode.Member) []string {
 	switch {
 	case s.ClusterID() == "" || s.Schema() == fsm.SchemaVersion:
-	case s.Schema() < fsm.AutomaticSchema && WhyNotRaise(members, fsm.AutomaticSchema) != "":
-		return []string{"Operators' changes are refused, because " + DescribePendingRaise(members) + "."}
-	case s.Schema() >= fsm.AutomaticSchema && WhyNotRaise(members, fsm.SchemaVersion) == "":
-		return []string{"The upgrade is not finalized, so you can still return to 0.8.0. To enable all new features, run `quorate upgrade finalize`."}
+	case s.Schema() < fsm.MinSchema && WhyNotRaise(members, fsm.SchemaVersion) != "":
+		return []string{"Requests and operators' changes are refused, because " + DescribePendingRaise(members) + "."}
+	case s.Schema() >= fsm.MinSchema && WhyNotRaise(members, fsm.SchemaVersion) == "":
+		return []string{"The upgrade is not finalized, so you can still return to 0.9.0. To enable all new features, run `quorate upgrade finalize`."}
 	}
 	return nil
 }
 
-// DescribePendingRaise explains why a cluster does not have fsm.AutomaticSchema yet, with the way out.
+// DescribePendingRaise explains why a cluster does not have fsm.MinSchema yet, with the way out.
 func DescribePendingRaise(members []raftnode.Member) string {
-	why := cmp.Or(WhyNotRaise(members, fsm.AutomaticSchema), "Try again")
-	return fmt.Sprintf("the cluster has not moved to log schema %d yet. %s", fsm.AutomaticSchema, why)
+	why := cmp.Or(WhyNotRaise(members, fsm.SchemaVersion), "Try again")
+	return fmt.Sprintf("the cluster has not moved to log schema %d yet. %s", fsm.MinSchema, why)
 }
 
 // WhyNotRaise names a member that may be unable to read a schema version, or returns "".

@@ -28,7 +28,7 @@ func TestFinalizationNeedsEveryMemberRunningTheNewVersion(t *testing.T) {
 		if !strings.HasPrefix(why, c.want) || (why == "") != (c.want == "") {
 			t.Errorf("%s: the reason is %q, want %q", name, why, c.want)
 		}
-		notices := upgradeNotices(stateWithSchema(fsm.AutomaticSchema), members)
+		notices := upgradeNotices(stateWithSchema(fsm.MinSchema), members)
 		if (len(notices) > 0) != (c.want == "") {
 			t.Errorf("%s: the notices are %q", name, notices)
 		}
@@ -36,7 +36,7 @@ func TestFinalizationNeedsEveryMemberRunningTheNewVersion(t *testing.T) {
 }
 
 func TestOnlyAnUnfinalizedUpgradeHasANotice(t *testing.T) {
-	for schema, want := range map[uint16]int{fsm.AutomaticSchema - 1: 0, fsm.AutomaticSchema: 1, fsm.SchemaVersion: 0} {
+	for schema, want := range map[uint16]int{fsm.MinSchema - 1: 0, fsm.MinSchema: 1, fsm.SchemaVersion: 0} {
 		if got := upgradeNotices(stateWithSchema(schema), nil); len(got) != want {
 			t.Errorf("schema %d: the notices are %q, want %d", schema, got, want)
 		}
@@ -59,25 +59,24 @@ func TestPendingRaiseHasANoticeOnlyIfAMemberHoldsItUp(t *testing.T) {
 	running := func(schema uint16) raftnode.Member {
 		return raftnode.Member{Name: "lb3", Reachable: true, Report: raftnode.Report{Schema: schema, Version: "1.0"}}
 	}
-	pending := fmt.Sprintf("the cluster has not moved to log schema %d yet. ", fsm.AutomaticSchema)
+	pending := fmt.Sprintf("the cluster has not moved to log schema %d yet. ", fsm.MinSchema)
 	for name, c := range map[string]struct {
 		member raftnode.Member
 		why    string
 	}{
 		"this release":         {running(fsm.SchemaVersion), ""},
-		"the previous release": {running(fsm.AutomaticSchema), ""},
-		"an older release":     {running(fsm.AutomaticSchema - 1), "lb3 runs version 1.0: upgrade it first"},
+		"the previous release": {running(fsm.MinSchema), "lb3 runs version 1.0: upgrade it first"},
 		"unreachable":          {raftnode.Member{ID: "4fec", Name: "lb3"}, "lb3" + unknown + "lb3`"},
 		"without a name":       {raftnode.Member{ID: "4fec"}, "4fec" + unknown + "4fec`"},
 	} {
 		members := []raftnode.Member{{Self: true}, c.member}
-		wantEqual(t, name+": the reason", WhyNotRaise(members, fsm.AutomaticSchema), c.why)
+		wantEqual(t, name+": the reason", WhyNotRaise(members, fsm.SchemaVersion), c.why)
 		wantEqual(t, name+": the description", DescribePendingRaise(members), pending+cmp.Or(c.why, "Try again"))
 		var want []string
 		if c.why != "" {
-			want = []string{"Operators' changes are refused, because " + pending + c.why + "."}
+			want = []string{"Requests and operators' changes are refused, because " + pending + c.why + "."}
 		}
-		wantEqual(t, name+": the notices", upgradeNotices(stateWithSchema(fsm.AutomaticSchema-1), members), want)
+		wantEqual(t, name+": the notices", upgradeNotices(stateWithSchema(fsm.MinSchema-1), members), want)
 		wantEqual(t, name+": the notices without a cluster", upgradeNotices(fsm.New(), members), nil)
 	}
 }

@@ -3,7 +3,6 @@ package clusterstatus
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -34,10 +33,6 @@ func unregisteredHostProblems(a *analysis) (list []admin.Problem) {
 		summary := "no worker registers the host name " + name
 		list = append(list, admin.Problem{Code: problem.HostUnregistered, Cause: cause, Host: name, Alias: name, Summary: summary, Detail: summary + ", so " + effect})
 	}
-	keepers := stateview.KeptHostsOf(a.State)
-	for _, name := range slices.Sorted(maps.Keys(keepers)) {
-		add(name, "", "its requests reach only "+textfmt.Some(keepers[name], 3)+", which had it before")
-	}
 	for _, name := range refusedHosts(a.Table, maxHostProblems+1, a.missedHosts()) {
 		if pathOfOnlySite(a.Table) != "" {
 			add(name, problem.CauseOnlySite, "its requests are refused, although workers without a site name are running")
@@ -56,9 +51,6 @@ func unregisteredHostProblems(a *analysis) (list []admin.Problem) {
 // or it names an application that has recently left a worker. The cluster also remembers the names of
 // retired machines, which nobody misses.
 func (a *analysis) missedHosts() func(name string) bool {
-	if !a.State.RoutesExplicitly() {
-		return func(string) bool { return true }
-	}
 	missed := sync.OnceValue(func() map[string]bool {
 		names := map[string]bool{}
 		for _, name := range a.RefusedHosts {

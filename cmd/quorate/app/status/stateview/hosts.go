@@ -13,7 +13,7 @@ import (
 func HostsOf(table *route.Table) admin.Hosts {
 	s := table.State()
 	out := admin.Hosts{Hosts: []admin.Host{}, Replicated: true}
-	declared, kept := DeclaredHostsOf(s), KeptHostsOf(s)
+	declared := DeclaredHostsOf(s)
 	out.Sites = declared
 	for name, sites := range declared {
 		hasWorker := slices.ContainsFunc(sites, func(site admin.HostSite) bool { return site.Workers > 0 })
@@ -21,7 +21,7 @@ func HostsOf(table *route.Table) admin.Hosts {
 	}
 	for _, h := range table.RememberedHosts() {
 		if declared[h.Name] == nil {
-			out.Hosts = append(out.Hosts, admin.Host{Name: h.Name, Registered: h.Registered && kept[h.Name] == nil, Kept: kept[h.Name] != nil})
+			out.Hosts = append(out.Hosts, admin.Host{Name: h.Name, Registered: h.Registered})
 		}
 	}
 	slices.SortFunc(out.Hosts, func(a, b admin.Host) int { return cmp.Compare(a.Name, b.Name) })
@@ -65,32 +65,4 @@ func VacantHostsOf(table *route.Table) (names []string) {
 		}
 	}
 	return names
-}
-
-// KeptHostsOf returns the workers that keep each name that no worker registers.
-func KeptHostsOf(s *fsm.State) map[string][]string {
-	keepers := map[string][]string{}
-	eachAlias := func(visit func(n *fsm.Node, alias string)) {
-		for _, n := range s.Nodes() {
-			for i := range n.VHosts {
-				for _, alias := range n.VHosts[i].Aliases {
-					visit(n, alias)
-				}
-			}
-		}
-	}
-	eachAlias(func(n *fsm.Node, alias string) {
-		if n.KeepsHost(alias) && s.SiteAt(alias, "/") == nil {
-			keepers[alias] = append(keepers[alias], string(n.Route))
-		}
-	})
-	if len(keepers) == 0 {
-		return nil
-	}
-	eachAlias(func(n *fsm.Node, alias string) {
-		if !n.KeepsHost(alias) {
-			delete(keepers, fsm.CanonicalHost(alias))
-		}
-	})
-	return keepers
 }

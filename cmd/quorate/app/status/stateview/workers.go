@@ -60,6 +60,7 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 		Fixed:        n.Config.Fixed,
 	}
 	if n.Config.Fixed {
+		w.AffinityCookie = n.Config.Cookie
 		w.SessionCookie = n.Config.Cookie
 	}
 	w.Weight = weightOf(table.State().Intent(n.Route))
