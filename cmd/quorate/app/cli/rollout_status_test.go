@@ -14,7 +14,7 @@ func TestRolloutStatusListsAllSitesAtAPath(t *testing.T) {
 	list := admin.Rollouts{Rollouts: []admin.Rollout{{Context: "/shop", State: "finished"}, {Context: "/shop", Alias: "a.example", State: "finished"}}}
 	runStubbed(t, []stubbedCommand{
 		{"rollout status /shop", stubs{on(admin.ListRollouts, list)}, 0, "Rollout of /shop finished.\nRollout of a.example/shop finished.\n"},
-		{"rollout status localhost/shop", stubs{on(admin.ResolveSelector, admin.Selector{Host: "localhost", Path: "/shop"}), on(admin.ListRollouts, list)}, 0, "Rollout of /shop finished.\n"},
+		{"rollout status localhost/shop", stubs{on(admin.ListRollouts, list)}, 0, "Rollout of /shop finished.\n"},
 	})
 }
 

@@ -61,7 +61,8 @@ func respond(w http.ResponseWriter, r *http.Request, response any) {
 // resolveUndeclared responds to admin.ResolveSelector for a host that no site declares.
 func resolveUndeclared(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
-	respond(w, r, admin.Selector{Host: appid.Parse(q.Get("context")).Host, Balancer: q.Get("balancer")})
+	id := appid.Parse(q.Get("context")).WithoutFinalSlash()
+	respond(w, r, admin.Selector{Host: id.Host, Path: string(id.Path), Balancer: q.Get("balancer")})
 }
 
 // stubs is a replica without declared sites. It responds with 409 to the requests for which it has no stub.
