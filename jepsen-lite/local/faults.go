@@ -41,7 +41,7 @@ func faultNamed(name string) (Fault, bool) {
 // slowFaults lists the faults that take more than a few seconds, usually because a replica has to
 // rejoin the cluster.
 var slowFaults = []string{"rolling-restart", "change-alias", "cut-gossip", "disk-full", "disk-fails", "disk-hangs", "disk-dies", "power-cut", "flipped-bits", "empty-disk", "old-disk", "clock-jumps",
-	"join", "remove-leader", "more-voters", "crowd-zone", "other-version", "all-checks-fail", "worker-errors", "bad-canary", "bad-roll", "bad-rollout", "neighbors", "outage", "outage-and-fault", "broken-pages",
+	"join", "remove-leader", "more-voters", "crowd-zone", "other-version", "all-checks-fail", "failing-pages", "worker-errors", "bad-canary", "bad-roll", "bad-rollout", "neighbors", "outage", "outage-and-fault", "broken-pages",
 	"cut-site", "restart-in-cut-site", "cut-site-until-expiry", "new-worker-in-cut-site", "replace-worker", "duplicate-worker", "reconfigure-leaderless",
 	"swap-sites", "swap-sites-and-kill", dnsFault, "database-fails", "threads-hang", "storage-stalls", "cut-workers", "restart-in-place"}
 
