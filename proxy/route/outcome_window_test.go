@@ -10,27 +10,34 @@ import (
 func TestSessionsWaitOnlyIfUsersAndTheCheckFail(t *testing.T) {
 	t.Parallel()
 	for results, want := range map[string]bool{
-		"500 fail":               true,
-		"fail 500":               true,
-		"fail 200 fail 500 500":  true,
-		"fail pass 200 500 fail": true,
-		"500 poll fail":          true,
-		"fail poll":              false,
-		"500 500 500":            false,
-		"fail fail fail":         false,
-		"500 200 fail":           false,
-		"500 fail 200":           false,
-		"500 fail pass":          false,
-		"500 pass fail":          false,
-		"fail 200 fail 500 fail": false,
+		"500 fail":                true,
+		"fail 500":                true,
+		"fail 200 fail 500 500":   true,
+		"fail pass 200 500 fail":  true,
+		"500 poll fail":           true,
+		"timeout fail":            true,
+		"200 500 downloaded fail": true,
+		"fail poll":               false,
+		"500 500 500":             false,
+		"fail fail fail":          false,
+		"500 200 fail":            false,
+		"500 fail 200":            false,
+		"500 fail pass":           false,
+		"500 pass fail":           false,
+		"fail 200 fail 500 fail":  false,
 	} {
 		d := Decision{Context: new(Context)}
 		r := d.Context
 		for result := range strings.FieldsSeq(results) {
 			switch result {
 			case "200":
+				d.Responded(200)
+			case "downloaded":
 				d.addToWindow(nil, Result{Kind: outcome.Served})
+			case "timeout":
+				d.addToWindow(nil, Result{Kind: outcome.NoResponse})
 			case "500":
+				d.Responded(500)
 				d.addToWindow(nil, Result{Kind: outcome.WorkerError})
 			case "poll":
 				d.addToWindow(nil, Result{Kind: outcome.Abandoned})
