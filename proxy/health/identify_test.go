@@ -29,7 +29,7 @@ type restarted struct {
 	now  time.Time
 }
 
-func newRestarted(t *testing.T, scheme, address string, app fsm.Application) *restarted {
+func newRestarted(t *testing.T, scheme, address string, app fsm.Application, others ...fsm.Path) *restarted {
 	host, port := split(address)
 	app.Context = "/shop"
 	if c := &app.HealthCheck; c.Path != "" {
@@ -41,7 +41,7 @@ func newRestarted(t *testing.T, scheme, address string, app fsm.Application) *re
 		fsm.Command{Op: fsm.OpSettings, Settings: &settings},
 		fsm.Command{Op: fsm.OpConfig, Route: "w1.b", Config: &fsm.NodeConfig{Type: scheme, Host: host, Port: 1, Cookie: "JSESSIONID"}},
 		fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: scheme, Host: host, Port: port, Cookie: "JSESSIONID"}},
-		fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/shop"}},
+		fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"shop.example"}, Contexts: append(others, "/shop")},
 		fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: 100}), route.Options{Carries: anyType})
 	c := newChecker(t, Settings{})
 	if err := c.Reconfigure(Settings{Probe: "tcp"}, true); err != nil {
@@ -50,7 +50,9 @@ func newRestarted(t *testing.T, scheme, address string, app fsm.Application) *re
 	r := &restarted{Worker: c.Worker(table.Node("w1")), now: time.Unix(1e9, 0)}
 	c.Now, c.Table = func() time.Time { return r.now }, func() *route.Table { return table }
 	for d := range table.Deployments() {
-		r.shop = d.Context
+		if d.Context.Path == "/shop" {
+			r.shop = d.Context
+		}
 	}
 	r.RecordStatus(restartgate.Status{Cadence: restartgate.Periodic})
 	r.Suspect(syscall.ECONNREFUSED)
@@ -157,6 +159,34 @@ func TestOnlyACookieThatRoutesToTheWorkerIdentifiesIt(t *testing.T) {
 		r := newRestarted(t, "http", siteWithCookie(c.cookie).serve(t, "http", ""), fsm.Application{RouteCookie: c.routeCookie})
 		if got := r.identify(); got != c.want {
 			t.Errorf("%s, route_cookie %q: in service: %t", c.cookie, c.routeCookie, got)
+		}
+	}
+}
+
+func TestSessionOfAnotherApplicationIdentifiesNoWorker(t *testing.T) {
+	for _, c := range []struct {
+		status     int
+		cookiePath string
+		others     []fsm.Path
+		want       bool
+	}{
+		{404, "/", nil, false}, // an unregistered root application
+		{404, "/", []fsm.Path{"/"}, false},
+		{302, "/", []fsm.Path{"/"}, false},
+		{200, "", []fsm.Path{"/"}, false},
+		{200, "/shopping", []fsm.Path{"/"}, false},
+		{404, "/shop", []fsm.Path{"/"}, true},
+		{200, "/shop/", []fsm.Path{"/"}, true},
+		{200, "/", nil, true}, // sessionCookiePath="/"
+		{401, "/", []fsm.Path{"/sho", "/shop/admin"}, true},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.SetCookie(w, &http.Cookie{Name: "JSESSIONID", Value: "a.w1", Path: c.cookiePath})
+			w.WriteHeader(c.status)
+		}))
+		t.Cleanup(server.Close)
+		if got := newRestarted(t, "http", server.Listener.Addr().String(), fsm.Application{}, c.others...).identify(); got != c.want {
+			t.Errorf("%d with Path=%s, beside %q: in service: %t", c.status, c.cookiePath, c.others, got)
 		}
 	}
 }
