@@ -1,9 +1,11 @@
 package mcmp
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/localstate"
 	"github.com/quorate/quorate/internal/planted"
 	"github.com/quorate/quorate/internal/resyncfile"
 )
@@ -34,6 +36,26 @@ func (s *Server) loadResyncs() {
 	}
 	s.stopDisplaced(saved.Displaced)
 	s.savedResyncs = saved
+	s.forgotten = forgottenWorkers{saved.Workers, time.Now().Add(registrationPeriods * defaultPeriod)}
+}
+
+// forgottenWorkers are the workers whose local records the last restart has lost.
+type forgottenWorkers struct {
+	routes []fsm.JVMRoute
+	until  time.Time // the workers that still run have registered again by then
+}
+
+// LacksRegistrations reports whether a worker may have applications that this replica has forgotten in its
+// restart, because that worker has yet to register again.
+func (s *Server) LacksRegistrations() bool {
+	if !time.Now().Before(s.forgotten.until) {
+		return false
+	}
+	return slices.ContainsFunc(s.forgotten.routes, func(r fsm.JVMRoute) bool {
+		n := localstate.Live(s.cfg.Local(), r)
+		isIncomplete := n == nil || n.New // a worker's contexts follow its CONFIG
+		return isIncomplete || s.registrations.get(r).isRequested
+	})
 }
 
 // unconfirmedWorkers returns the sorted workers whose contexts might differ from the stored ones.

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/resyncfile"
 )
 
@@ -125,4 +126,46 @@ func TestFailedSaveIsLoggedOnceAndRepeated(t *testing.T) {
 	if saved, err := resyncfile.Read(dir); len(saved.Workers) != 1 || saved.Workers[0] != "w1" {
 		t.Errorf("saved %v, %v; want w1", saved, err)
 	}
+}
+
+func TestRestartedReplicaLacksRegistrationsUntilTheirWorkerIsBack(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		want := func(when string, lacks bool) {
+			if got := m.LacksRegistrations(); got != lacks {
+				m.t.Errorf("%s: %t", when, got)
+			}
+		}
+		m.restart()
+		want("after a restart that has lost nothing", false)
+		m.registerProvisionally()
+		want("with a provisional worker", false)
+		m.restart()
+		want("after the restart", true)
+		m.registrations.prune(func(fsm.JVMRoute) *fsm.Node { return nil }, 0)
+		want("after the unknown worker's request was pruned", true)
+		m.send("INFO", "/", "")
+		m.send("CONFIG", "/", "&Host=127.0.0.1&Port=8080&Type=http")
+		want("before its contexts", true)
+		m.reset("/blog", "/shop")
+		want("after its registration", false)
+		m.restart()
+		time.Sleep(time.Minute - time.Second)
+		want("while it may still return", true)
+		time.Sleep(time.Second)
+		want("after it has stayed away", false)
+	})
+}
+
+func TestRestartedReplicaLacksWhatAStoredWorkerHasDeployedWithoutQuorum(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.reset("/blog")
+		m.restart()
+		if !m.LacksRegistrations() {
+			m.t.Error("nothing is missing after the restart")
+		}
+		m.reset("/blog")
+		if m.LacksRegistrations() {
+			m.t.Error("something is missing after the registration")
+		}
+	})
 }

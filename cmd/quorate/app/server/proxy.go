@@ -38,7 +38,7 @@ func (s *Server) openTraffic() error {
 		KeyAuthorization:  s.acme.store.KeyAuthorization,
 		Paused:            s.takeover.Predecessor != nil,
 		LastReplica:       s.isLastReplica,
-		Learning:          func() bool { return !s.hasState.Load() },
+		Learning:          func() bool { return !s.hasState.Load() || s.mcmp.LacksRegistrations() },
 		Tuning:            localconfig.ProxyTuning(t, s.log),
 		WindowBudget:      windowBudget,
 		StrictWindows:     strictWindows,
