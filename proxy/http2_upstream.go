@@ -80,6 +80,7 @@ func (a *attempt) sendOnStream(u *upstream) *attemptError {
 func (a *attempt) reserveConn(u *upstream, want h2pool.Criteria) (*h2pool.Conn, *attemptError) {
 	x, t := a.x, a.target
 	want.ServerName = x.serverName(u)
+	want.Address = x.workerAddress(u)
 	for {
 		x.running.await(awaitsConnection)
 		a.dialStart = x.timing.now()

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/http"
+	"net/netip"
 
 	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
@@ -24,6 +25,15 @@ func (x *exchange) addCookies(d *route.Decision) {
 		own = route.YieldCookie(own, setCookie)
 	}
 	x.response.setCookie = own
+}
+
+// workerAddress returns the address of u that a request must use, or zero if any will do. An affinity cookie names only
+// a worker, so the client's address selects one of a static worker's several addresses.
+func (x *exchange) workerAddress(u *upstream) netip.Addr {
+	if x.attempt.decision.Policy.OwnCookie == "" {
+		return netip.Addr{}
+	}
+	return u.pool.AddressFor(x.facts.Client)
 }
 
 // workerCookies yields the Set-Cookie values of the worker's response.

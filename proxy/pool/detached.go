@@ -21,7 +21,7 @@ func (p *Pool) Dial(listener netip.AddrPort, writesAtOnce bool, whenSlow func())
 	defer slow.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), p.cfg.ConnectTimeout)
 	defer cancel()
-	to, err := p.resolveDestination(ctx)
+	to, err := p.resolveDestination(ctx, netip.Addr{})
 	if err != nil {
 		return nil, p.dialError(err)
 	}

@@ -35,20 +35,22 @@ func (e *DialError) Error() string {
 func (e *DialError) Unwrap() error { return e.Err }
 
 // dial opens one connection and, once it is established, gives it to the first caller that is
-// waiting for serverName. The dial has already been counted in queue.dials.
-func (p *Pool) dial(serverName string) {
+// waiting for that kind. The dial has already been counted in queue.dials.
+func (p *Pool) dial(kind connKind) {
 	began := p.elapsed()
 	ctx, cancel := context.WithTimeout(p.ctx, p.cfg.ConnectTimeout)
 	defer cancel()
-	c, err := p.connect(ctx, serverName)
+	c, err := p.connect(ctx, kind)
 	if err != nil {
-		p.dialFailed(serverName, began, err)
+		p.dialFailed(kind, began, err)
 		return
 	}
-	c.dialled, c.ServerName = began, serverName
+	c.dialled, c.ServerName = began, kind.serverName
 	p.mu.Lock()
-	p.queue.adjustCounts(serverName, 0, -1)
+	p.queue.adjustCounts(kind, 0, -1)
+	c.standsFor = kind.address // another address has accepted the connection if this one is down
 	kept := p.recycle(c, p.elapsed())
+	c.standsFor = netip.Addr{}
 	p.dialForWaiters()
 	p.mu.Unlock()
 	if !kept {
@@ -56,16 +58,16 @@ func (p *Pool) dial(serverName string) {
 	}
 }
 
-// dialFailed reports a failed dial to the oldest waiter for serverName. The waiter gets the error
+// dialFailed reports a failed dial to the oldest waiter for that kind. The waiter gets the error
 // only if it arrived before the dial started, and if the remaining dials are too few to serve all
 // waiters. Otherwise it keeps waiting, because another dial may still succeed.
-func (p *Pool) dialFailed(serverName string, began time.Duration, err error) {
+func (p *Pool) dialFailed(kind connKind, began time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queue.adjustCounts(serverName, 0, -1)
+	p.queue.adjustCounts(kind, 0, -1)
 	p.open--
 	w := p.queue.first
-	for w != nil && w.want.ServerName != serverName {
+	for w != nil && w.want.kind() != kind {
 		w = w.next
 	}
 	if w != nil && p.queue.needsDial(w) && began >= w.began {
@@ -81,12 +83,12 @@ func (p *Pool) dialFailed(serverName string, began time.Duration, err error) {
 // connect retries with the default name from Config.TLS. The worker then decides whether it serves
 // the requested host on that connection. With Config.Spread, an address whose handshake still fails
 // is skipped like one that is down.
-func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
-	to, err := p.resolveDestination(ctx)
+func (p *Pool) connect(ctx context.Context, kind connKind) (*Conn, error) {
+	to, err := p.resolveDestination(ctx, kind.address)
 	if err != nil {
 		return nil, p.dialError(err)
 	}
-	return p.connectTo(ctx, to, serverName, p.dialShared)
+	return p.connectTo(ctx, to, kind.serverName, p.dialShared)
 }
 
 // connectTo is connect for addresses that are known.

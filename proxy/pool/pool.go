@@ -115,6 +115,7 @@ type Conn struct {
 
 	pool              *Pool
 	remote            netip.Addr    // the address that was dialled
+	standsFor         netip.Addr    // the address that was asked for, while a new connection is offered to the waiters
 	held              bool          // currently handed out
 	detached          bool          // not counted in Pool.open; see Detach
 	dialled           time.Duration // when its dial started, relative to Pool.epoch
@@ -135,6 +136,22 @@ type Criteria struct {
 	// ServerName is the name to send in the TLS handshake (SNI); "" selects that of Config.TLS.
 	// A connection is never reused for another name. The pool copies the string if it needs to keep it.
 	ServerName string
+	// Address is a result of AddressFor, or zero if any address of the worker will do.
+	Address netip.Addr
+}
+
+// A connKind is the part of the Criteria for which a connection is dialled.
+type connKind struct {
+	serverName string
+	address    netip.Addr
+}
+
+func (c *Criteria) kind() connKind { return connKind{c.ServerName, c.Address} }
+
+// fits reports whether c has the server name and the address that a request wants. Pool.mu must be held.
+func (c *Conn) fits(want *Criteria) bool {
+	hasAddress := !want.Address.IsValid() || want.Address == c.remote || want.Address == c.standsFor
+	return hasAddress && c.ServerName == want.ServerName
 }
 
 // ErrFull is returned by Open if MaxConnections are in use and none is released in time.
@@ -173,7 +190,7 @@ func New(c Config) *Pool {
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.waiters.New = newWaiter
 	p.followSharedResolver()
-	p.queue.byName = map[string]demand{}
+	p.queue.byKind = map[connKind]demand{}
 	return p
 }
 
@@ -197,7 +214,7 @@ func (p *Pool) GetMatching(want Criteria) *Conn {
 			p.mu.Unlock()
 			return nil
 		}
-		if p.spreads() {
+		if p.spreads() && !want.Address.IsValid() {
 			i = p.rotateIdle(i, want, now)
 		}
 		c := p.takeIdle(i)
@@ -216,7 +233,7 @@ func (p *Pool) GetMatching(want Criteria) *Conn {
 // must be held.
 func (p *Pool) chooseIdle(want Criteria, now time.Duration) int {
 	for i := len(p.idle) - 1; i >= 0; i-- {
-		if c := p.idle[i]; c.ServerName == want.ServerName && p.keepAlive.allowsReuse(c, want.Once, now) {
+		if c := p.idle[i]; c.fits(&want) && p.keepAlive.allowsReuse(c, want.Once, now) {
 			return i
 		}
 	}
@@ -239,6 +256,9 @@ func (c *Conn) idleFor(now time.Duration) time.Duration { return now - (c.expire
 // OlderThan reports whether the dial of c started before t. Such a connection was opened for an
 // earlier request, and the worker may have stopped or restarted since.
 func (c *Conn) OlderThan(t time.Time) bool { return c.pool.epoch.Add(c.dialled).Before(t) }
+
+// Address returns the worker's address to which c was dialled.
+func (c *Conn) Address() netip.Addr { return c.remote }
 
 func (c *Conn) handOut() {
 	c.held = true
@@ -314,10 +334,10 @@ func (p *Pool) recycle(c *Conn, now time.Duration) bool {
 	c.expires, c.verifiedIdle = now+c.maxIdleTime, 0
 	for w := p.queue.first; w != nil; w = w.next {
 		switch {
-		case w.want.ServerName != c.ServerName:
+		case !c.fits(&w.want):
 			if c.Exchanges > 0 && p.isFull() && p.queue.needsDial(w) {
-				// Close c, so that w can use the slot to dial its own server name. Otherwise later
-				// requests for c's server name could starve w.
+				// Close c, so that w can use the slot to dial its own kind of connection. Otherwise
+				// later requests for c's kind could starve w.
 				return false
 			}
 		case p.keepAlive.allowsReuse(c, w.want.Once, now):

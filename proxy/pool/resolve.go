@@ -68,15 +68,15 @@ func (w *resolver) destination() destination {
 	return destination{w.list, w.current, w.port, w.generation}
 }
 
-// resolveDestination returns the addresses to dial. It blocks on a lookup only if the name has
-// no known address.
-func (p *Pool) resolveDestination(ctx context.Context) (destination, error) {
+// resolveDestination returns the addresses to dial; see nextDestination. It blocks on a lookup only if
+// the name has no known address.
+func (p *Pool) resolveDestination(ctx context.Context, preferred netip.Addr) (destination, error) {
 	if p.resolver.err != nil {
 		return destination{}, &net.OpError{Op: "dial", Net: "tcp", Err: p.resolver.err}
 	}
 	for ctx.Err() == nil {
 		p.mu.Lock()
-		to := p.nextDestination()
+		to := p.nextDestination(preferred)
 		p.mu.Unlock()
 		if to.list != nil {
 			return to, nil

@@ -88,3 +88,54 @@ func TestInheritedAddressesNeedNoLookup(t *testing.T) {
 	p.InheritAddresses(old)
 	echoByte(t, open(t, p), "1")
 }
+
+// addressOf returns the address of the connection that a request of the client gets.
+func addressOf(t *testing.T, p *Pool, client netip.Addr) netip.Addr {
+	t.Helper()
+	c, err := p.OpenMatching(Criteria{Address: p.AddressFor(client)}, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Put(c, -1)
+	return c.Address()
+}
+
+func TestClientHasTheSameAddressInEveryPool(t *testing.T) {
+	one, _ := newTwins(t)
+	p, _ := spreadPool(t, one.port(), nil, "127.0.0.1", "127.0.0.2")
+	other, _ := spreadPool(t, one.port(), nil, "127.0.0.2", "127.0.0.1")
+	p.refreshAddresses()
+	other.refreshAddresses()
+	clients := map[netip.Addr]int{}
+	for i := range byte(100) {
+		client := netip.AddrFrom4([4]byte{192, 0, 2, i})
+		first := addressOf(t, p, client)
+		clients[first]++
+		if addressOf(t, p, client) != first || addressOf(t, other, client) != first {
+			t.Fatalf("%s has left %s", client, first)
+		}
+	}
+	if n := clients[netip.MustParseAddr("127.0.0.1")]; n < 35 || n > 65 || p.Stats().Open != 2 {
+		t.Errorf("clients %v on %d connections, want an even split on 2", clients, p.Stats().Open)
+	}
+}
+
+func TestClientUsesAnotherAddressOnlyWhileItsOwnIsDown(t *testing.T) {
+	one, two := newTwins(t)
+	one.listener.Close()
+	p, _ := spreadPool(t, two.port(), nil, "127.0.0.1", "127.0.0.2")
+	p.refreshAddresses()
+	own, client := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("192.0.2.0")
+	for p.AddressFor(client) != own {
+		client = client.Next()
+	}
+	for range 5 {
+		addressOf(t, p, client)
+	}
+	wantStats(t, p, Stats{Open: 1, Idle: 1})
+	newWorker(t, one.address(), nil)
+	p.advanceClock(skipTime)
+	if got := addressOf(t, p, client); got != own {
+		t.Errorf("the client has stayed at %s", got)
+	}
+}

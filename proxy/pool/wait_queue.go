@@ -41,30 +41,30 @@ func newWaiter() any {
 type waitQueue struct {
 	first, last *waiter
 	length      int
-	dials       int               // running dials, for all server names
-	byName      map[string]demand // counts per Criteria.ServerName; an entry is deleted when both are zero
+	dials       int                 // running dials, of all kinds
+	byKind      map[connKind]demand // an entry is deleted when both are zero
 }
 
-// demand counts the waiting calls and the running dials for one server name.
+// demand counts the waiting calls and the running dials for one kind of connection.
 type demand struct{ waiting, dials int }
 
-// adjustCounts adds to the numbers of waiters and running dials for a server name.
-func (q *waitQueue) adjustCounts(name string, waiting, dials int) {
+// adjustCounts adds to the numbers of waiters and running dials for a kind of connection.
+func (q *waitQueue) adjustCounts(kind connKind, waiting, dials int) {
 	q.length += waiting
 	q.dials += dials
-	d := q.byName[name]
+	d := q.byKind[kind]
 	d.waiting += waiting
 	d.dials += dials
 	if d == (demand{}) {
-		delete(q.byName, name)
+		delete(q.byKind, kind)
 	} else {
-		q.byName[name] = d
+		q.byKind[kind] = d
 	}
 }
 
-// needsDial reports whether fewer dials are running than calls are waiting for w's server name.
+// needsDial reports whether fewer dials are running than calls are waiting for w's kind of connection.
 func (q *waitQueue) needsDial(w *waiter) bool {
-	d := q.byName[w.want.ServerName]
+	d := q.byKind[w.want.kind()]
 	return d.dials < d.waiting
 }
 
@@ -77,7 +77,7 @@ func (q *waitQueue) push(w *waiter) {
 		q.first = w
 	}
 	q.last = w
-	q.adjustCounts(w.want.ServerName, 1, 0)
+	q.adjustCounts(w.want.kind(), 1, 0)
 }
 
 func (q *waitQueue) remove(w *waiter) {
@@ -93,7 +93,7 @@ func (q *waitQueue) remove(w *waiter) {
 	}
 	w.queued = false
 	w.prev, w.next = nil, nil
-	q.adjustCounts(w.want.ServerName, -1, 0)
+	q.adjustCounts(w.want.kind(), -1, 0)
 }
 
 // deliver dequeues w and sends it a result. The result is never lost, even if Open is about to time
@@ -142,7 +142,8 @@ func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() b
 		p.mu.Unlock() // a usable connection has just become idle, so try again
 	}
 	w.began = p.elapsed()
-	w.want = Criteria{Once: want.Once, ServerName: strings.Clone(want.ServerName)}
+	w.want = want
+	w.want.ServerName = strings.Clone(want.ServerName)
 	p.queue.push(w)
 	p.dialForWaiters()
 	p.mu.Unlock()
@@ -207,10 +208,10 @@ func (p *Pool) expireWait(w *waiter) (*Conn, error) {
 	queued, full := w.queued, false
 	if queued {
 		// Dials serve waiters in order of arrival. A dial was therefore running for w if fewer
-		// waiters for the same server name are ahead of w than there are dials.
-		place, dials := 1, p.queue.byName[w.want.ServerName].dials
+		// waiters for the same kind are ahead of w than there are dials.
+		place, dials := 1, p.queue.byKind[w.want.kind()].dials
 		for before := w.prev; before != nil && place <= dials; before = before.prev {
-			if before.want.ServerName == w.want.ServerName {
+			if before.want.kind() == w.want.kind() {
 				place++
 			}
 		}
@@ -243,13 +244,13 @@ func (p *Pool) dialForWaiters() {
 		if p.isFull() && !p.evictOne() {
 			return
 		}
-		p.startDial(w.want.ServerName)
+		p.startDial(w.want.kind())
 	}
 }
 
 // startDial starts a dial in the background. p.mu must be held.
-func (p *Pool) startDial(serverName string) {
+func (p *Pool) startDial(kind connKind) {
 	p.open++
-	p.queue.adjustCounts(serverName, 0, 1)
-	p.running.Go(func() { p.dial(serverName) })
+	p.queue.adjustCounts(kind, 0, 1)
+	p.running.Go(func() { p.dial(kind) })
 }

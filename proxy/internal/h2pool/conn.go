@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"sync"
 	"time"
@@ -21,11 +22,18 @@ type Conn struct {
 	err        error
 
 	// Guarded by pool.mu.
+	address  netip.Addr // the worker's address that was asked for, and later the one that has been dialled
 	socket   *pool.Conn // nil until the connection is ready
 	reserved int
 	shared   bool      // the current reservations, or else the last one, allow others
 	offered  bool      // the connection is in pool.shared
 	unused   time.Time // the first Sweep that has found no reservation
+}
+
+// fits reports whether c has the server name and the address that a request wants. pool.mu must be held.
+func (c *Conn) fits(want *Criteria) bool {
+	hasAddress := !want.Address.IsValid() || want.Address == c.address
+	return hasAddress && c.serverName == want.ServerName
 }
 
 // hasRoom reports whether another stream can start without waiting. pool.mu must be held.
@@ -63,11 +71,14 @@ func (c *Conn) Release() {
 // run dials the connection, and reads from it until it ends.
 func (c *Conn) run() {
 	p := c.pool
-	socket, err := p.dialer.OpenMatching(pool.Criteria{ServerName: c.serverName}, nil, nil)
+	socket, err := p.dialer.OpenMatching(pool.Criteria{ServerName: c.serverName, Address: c.address}, nil, nil)
 	if err != nil {
 		c.finish(err)
 		return
 	}
+	p.mu.Lock()
+	c.address = socket.Address()
+	p.mu.Unlock()
 	c.Conn = http2.NewClient(http2.Config{Writer: socket, Over: socket.Interrupt, HeaderBytes: p.cfg.HeaderBytes})
 	err = c.read(socket)
 	c.finish(err) // first, so that it applies to the requests that Fail causes to be resent

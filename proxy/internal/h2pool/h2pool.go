@@ -6,6 +6,7 @@ package h2pool
 import (
 	"errors"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -41,6 +42,7 @@ type Config struct {
 // Criteria describe the connection that a request needs.
 type Criteria struct {
 	ServerName string
+	Address    netip.Addr // see pool.Criteria
 	// Shared allows other requests on the connection, provided that the worker accepts HeaderListSize.
 	Shared         bool
 	HeaderListSize int
@@ -107,13 +109,13 @@ func (p *Pool) choose(want Criteria) (c *Conn, ready bool) {
 	}
 	shared := p.mayShare(want)
 	if shared && !want.New {
-		c = p.findShared(want.ServerName)
+		c = p.findShared(&want)
 	}
 	if c == nil && !want.New {
-		c = p.takeIdle(want.ServerName)
+		c = p.takeIdle(&want)
 	}
 	if c == nil {
-		c = &Conn{pool: p, serverName: strings.Clone(want.ServerName), ready: make(chan struct{})}
+		c = &Conn{pool: p, serverName: strings.Clone(want.ServerName), address: want.Address, ready: make(chan struct{})}
 		p.conns[c] = true
 		go c.run()
 	}
@@ -143,10 +145,10 @@ func (p *Pool) mayShare(want Criteria) bool {
 
 // findShared returns a shared connection with room for a stream, or nil. It withdraws those without room until
 // one of their streams ends, so that long-lived streams do not make the search longer.
-func (p *Pool) findShared(serverName string) *Conn {
+func (p *Pool) findShared(want *Criteria) *Conn {
 	for i := 0; i < len(p.shared); {
 		switch c := p.shared[i]; {
-		case c.serverName != serverName:
+		case !c.fits(want):
 			i++
 		case c.hasRoom():
 			return c
@@ -158,10 +160,10 @@ func (p *Pool) findShared(serverName string) *Conn {
 }
 
 // takeIdle removes a usable connection from p.idle and returns it, or nil. It closes unusable ones.
-func (p *Pool) takeIdle(serverName string) *Conn {
+func (p *Pool) takeIdle(want *Criteria) *Conn {
 	for i := len(p.idle) - 1; i >= 0; i-- {
 		c := p.idle[i]
-		if c.serverName != serverName {
+		if !c.fits(want) {
 			continue
 		}
 		p.idle = slices.Delete(p.idle, i, i+1)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"sync"
@@ -94,6 +95,16 @@ func TestExclusiveConnectionCarriesOneRequestAtATime(t *testing.T) {
 	}
 	if f.reserve(exclusive) != b || f.reserve(shared) == b {
 		t.Error("the formerly shared connection must go to the exclusive request alone")
+	}
+}
+
+func TestConnectionServesOnlyTheAddressThatItHasReached(t *testing.T) {
+	f := start(t)
+	reached := Criteria{Shared: true, Address: netip.MustParseAddr("127.0.0.1")}
+	other := Criteria{Shared: true, Address: netip.MustParseAddr("127.0.0.2")}
+	c := f.reserve(other) // the worker has only one address, which stands in
+	if f.reserve(reached) != c || f.reserve(other) == c {
+		t.Error("a request has got a connection to the wrong address")
 	}
 }
 
