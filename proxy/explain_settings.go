@@ -25,6 +25,7 @@ type Inspection struct {
 	// Headers holds the parsed request headers, for the conditions of rules. Its dynamic type also has
 	// the method Facts() route.Request, which returns the request as routing sees it.
 	Headers route.Headers
+	x       *exchange // the inspected request, for ExplainWait
 
 	// AuthClause lists the required authentications, for appending to the outcome. It can be empty.
 	AuthClause string
@@ -89,6 +90,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 	ended, r := x.explainAdmission(&in)
 	t.ParseTarget(&routed, new(route.Matched), x.req.target(), c.Path, nil)
 	in.Headers = inspectedRequest{&x.req, routed}
+	in.x = x
 	switch {
 	case r != nil && ended.name == stageRules:
 	case r != nil:

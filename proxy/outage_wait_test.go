@@ -2,15 +2,20 @@ package proxy
 
 import (
 	"fmt"
+	"io"
+	"math"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/test/testenv"
@@ -59,12 +64,16 @@ func (r *rig) wantWaitResults(want string) {
 	})
 }
 
-func (r *rig) explainWait(path string) string {
-	parsed, _ := route.ParsePath(path, route.PathOptions{})
-	f := route.NewFacts("localhost", parsed, nil)
-	d := route.Decide(r.Table(), &f)
-	return r.Settings().ExplainWait(r.Table(), f, &d)
+// explain returns what `quorate why` says about the wait of a request from the tests' address.
+func (r *rig) explain(path string, headers ...string) WaitExplanation {
+	table := r.Table()
+	in := r.Settings().Inspect(table, route.Request{Method: "POST", Client: netip.MustParseAddr("127.0.0.1")}, "localhost", path, headers)
+	f := in.Headers.(inspectedRequest).Facts()
+	d := route.Explain(table, &f).Decision
+	return in.ExplainWait(table, f, &d)
 }
+
+func (r *rig) explainWait(path string) string { return r.explain(path).Detail }
 
 func TestRequestWaitsForTheOnlyWorker(t *testing.T) {
 	t.Parallel()
@@ -246,7 +255,8 @@ func TestNumberOfWaitingRequestsIsLimitedWithoutAConnectionLimit(t *testing.T) {
 	var w waitingRequests
 	admitted := 0
 	for i := range 2 * maxWaitingTotal {
-		if _, ok := w.enter(appid.ID{Path: fsm.Path(fmt.Sprint("/", i/(maxWaiting+500)))}, 0); ok {
+		id := appid.ID{Path: fsm.Path(fmt.Sprint("/", i/(maxWaiting+500)))}
+		if w.enter(&waitingRequest{application: id, sender: sender{maxWaiting: math.MaxInt}}, 0) {
 			admitted++
 		}
 	}
@@ -290,7 +300,6 @@ func TestWaitingSessionPrefersItsOwnWorker(t *testing.T) {
 }
 
 func TestUploadOfAClientThatHasLeftIsNeverForwarded(t *testing.T) {
-	testenv.SkipUnlessLinux(t, "waiting with an unread body")
 	t.Parallel()
 	r, w := startPatient(t), startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
@@ -360,11 +369,60 @@ func TestUploadThatWouldHideItsClientsDisconnectionDoesNotWait(t *testing.T) {
 	r := startPatient(t)
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.tell(fsm.OpStop, "w1", "/")
-	start := strings.Repeat("x", 2*bufferSize)
-	for _, rest := range []string{"Content-Length: 200000\r\n\r\n" + start, "Transfer-Encoding: chunked\r\n\r\nffff\r\n" + start} {
-		r.do("POST / HTTP/1.1\r\nHost: localhost\r\n"+rest).want(t, 503, "")
-	}
+	r.do(postHead+"Content-Length: 200000\r\n\r\n"+strings.Repeat("x", 2*bufferSize)).want(t, 503, "")
 	r.wantWaitResults("")
+}
+
+func TestRequestThatCannotWaitReachesNoOtherApplication(t *testing.T) {
+	t.Parallel()
+	for name, hasRoot := range map[string]bool{"beside the root application": true, "alone": false} {
+		t.Run(name, func(t *testing.T) {
+			r, w := startPatient(t), startWorker(t, respondWithName("w1"))
+			r.register("w1", w)
+			r.tell(fsm.OpEnable, "w1", "/shop")
+			if !hasRoot {
+				r.tell(fsm.OpRemove, "w1", "/")
+			}
+			shop := appid.ID{Path: "/shop"}
+			r.get("/shop/").want(t, 200, "w1")
+			testenv.Eventually(t, "the first user", func() bool { return r.HasHadUsers(shop) })
+			r.tell(fsm.OpRemove, "w1", "/shop")
+			r.do("POST /shop/ HTTP/1.1\r\nHost: localhost\r\nContent-Length: 200000\r\n\r\n").want(t, 503, "")
+			r.get("/shop/", forwardedFor).want(t, 503, "")
+			if n := len(w.requests()); n != 1 {
+				t.Errorf("the worker has received %d requests", n)
+			}
+			if got := r.explain("/shop/", forwardedFor); got.Waits || !strings.HasPrefix(got.Refusal, "503") {
+				t.Errorf("the explanation is %+v", got)
+			}
+			testenv.Eventually(t, "the failures to count for /shop", func() bool { return r.stats.outcomesOf(shop)[outcome.Vanished] == 2 })
+			if hasRoot {
+				r.get("/other", forwardedFor).want(t, 200, "w1")
+			}
+		})
+	}
+}
+
+func TestPOSTWaitsForAWorkerBehindAPortForwarder(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, func(c *Config) { c.DefaultWait = time.Hour; checkOnDemand(c) })
+	r.raiseSchema()
+	var isRunning atomic.Bool
+	w := &worker{handler: respondWithName("w1")}
+	w.serving = func(c net.Conn) {
+		if isRunning.Load() {
+			w.serve(c)
+		} else {
+			c.SetReadDeadline(time.Now().Add(20 * time.Millisecond)) // the forwarder tries to connect meanwhile
+			io.Copy(io.Discard, c)
+		}
+	}
+	w.start(t, testenv.Listen(t))
+	r.register("w1", w, func(c *fsm.NodeConfig) { c.Fixed = true })
+	r.HealthOf(r.Table().Node("w1")).Suspect(io.EOF)
+	c := r.sendAndAwaitWaiting("POST /order")
+	isRunning.Store(true)
+	c.read("POST").want(t, 200, "w1")
 }
 
 func TestEachLossOfAWorkerStartsANewWait(t *testing.T) {

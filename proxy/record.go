@@ -153,7 +153,7 @@ func (r *record) describeResult(x *exchange) {
 	r.tcp = x.l.tcp
 	table, d := x.p.table.Load(), &x.attempt.decision
 	r.Outcome, r.application = res.outcome, table.ApplicationOf(&x.facts, d)
-	if d.Why == route.NoContext || (res.status == http.StatusNotFound && d.Node != nil) {
+	if d.Why == route.NoContext || x.dispatch.hasVanished || (res.status == http.StatusNotFound && d.Node != nil) {
 		id, ok := x.p.undeployed.find(table, &x.facts, fsm.Path(d.Path))
 		if !ok && d.Node == nil {
 			id, ok = x.p.displaced.find(table, &x.facts, "")

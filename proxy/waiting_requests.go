@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"maps"
+	"net/netip"
 	"strings"
 	"sync"
 
@@ -15,6 +16,16 @@ const (
 	maxWaiting      = 1000
 	maxWaitingTotal = 10_000
 )
+
+// maxWaitingBytes limits the memory for the bodies of all waiting requests.
+const maxWaitingBytes = 64 << 20
+
+// A waitingRequest is what waitingRequests counts of a request.
+type waitingRequest struct {
+	application appid.ID
+	sender      sender
+	bytes       int // the memory for its body
+}
 
 // A waitResult is how a request's wait for a worker has ended.
 type waitResult uint8
@@ -37,39 +48,66 @@ var (
 type waitingRequests struct {
 	mu            sync.Mutex
 	byApplication map[appid.ID]int
-	total         int
+	bySender      map[netip.AddrPort]int
+	total, bytes  int
 	ended         [len(waitResults)]uint64
 }
 
-// enter counts a request if there is room, and returns a copy of id for leave. A waiting request keeps its client's
-// connection, so all together get at most half of maxConnections, unless that is 0, and one application a quarter.
-func (w *waitingRequests) enter(id appid.ID, maxConnections int) (key appid.ID, isAdmitted bool) {
+// hasRoom reports whether r is within the limits. A waiting request keeps its client's connection, so all together get
+// at most half of maxConnections, unless that is 0, and one application a quarter. w.mu must be held.
+func (w *waitingRequests) hasRoom(r *waitingRequest, maxConnections int) bool {
 	limit := maxWaitingTotal
 	if maxConnections > 0 {
 		limit = min(limit, maxConnections/2)
 	}
+	return w.total < limit &&
+		w.byApplication[r.application] < min(maxWaiting, limit/2) &&
+		w.bySender[r.sender.address] < r.sender.maxWaiting &&
+		w.bytes+r.bytes <= maxWaitingBytes
+}
+
+// wouldAdmit is enter without its effects.
+func (w *waitingRequests) wouldAdmit(r *waitingRequest, maxConnections int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.total >= limit || w.byApplication[id] >= min(maxWaiting, limit/2) {
+	return w.hasRoom(r, maxConnections)
+}
+
+// enter counts r if there is room. It then gives r a copy of its application's ID, which can refer to a request's buffer.
+func (w *waitingRequests) enter(r *waitingRequest, maxConnections int) (isAdmitted bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.hasRoom(r, maxConnections) {
 		w.ended[waitOverLimit]++
-		return key, false
+		return false
 	}
 	if w.byApplication == nil {
 		w.byApplication = map[appid.ID]int{}
+		w.bySender = map[netip.AddrPort]int{}
 	}
-	key = appid.ID{Host: strings.Clone(id.Host), Path: fsm.Path(strings.Clone(string(id.Path)))}
-	w.byApplication[key]++
+	r.application = appid.ID{Host: strings.Clone(r.application.Host), Path: fsm.Path(strings.Clone(string(r.application.Path)))}
+	w.byApplication[r.application]++
+	w.bySender[r.sender.address]++
 	w.total++
-	return key, true
+	w.bytes += r.bytes
+	return true
 }
 
-func (w *waitingRequests) leave(key appid.ID, result waitResult) {
+func (w *waitingRequests) leave(r *waitingRequest, result waitResult) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.total--
+	w.bytes -= r.bytes
 	w.ended[result]++
-	if w.byApplication[key]--; w.byApplication[key] == 0 {
-		delete(w.byApplication, key)
+	decrement(w.byApplication, r.application)
+	decrement(w.bySender, r.sender.address)
+}
+
+// decrement lowers a count, and deletes it at zero.
+func decrement[K comparable](counts map[K]int, key K) {
+	counts[key]--
+	if counts[key] == 0 {
+		delete(counts, key)
 	}
 }
 

@@ -62,6 +62,22 @@ func (w *Worker) ConfirmDown() bool {
 	return w.IsDown()
 }
 
+// ClosesNewConnections reports whether the worker is unreachable because its connections are closed, and a
+// connection on which nothing is sent is still closed now. A server that only dislikes the probe keeps such a
+// connection open. Concurrent callers share one attempt.
+func (w *Worker) ClosesNewConnections() bool {
+	if _, err := w.Reachable(); !isClosedByPeer(err) {
+		return false
+	}
+	_, err, _ := w.confirmations.Do("closes", func() (any, error) {
+		config := &w.node.Record().Config
+		ctx, cancel := context.WithTimeout(w.checker.ctx, confirmDownTimeout)
+		defer cancel()
+		return nil, connectToLiveProcess(ctx, Address(config.Host, config.Port))
+	})
+	return isClosedByPeer(err)
+}
+
 // connectToLiveProcess returns the error of connecting to an address. The listener of a process that
 // has crashed can be the last socket to close, so it connects again if the first connection ends immediately.
 // It is also an error if the second one does.

@@ -96,3 +96,24 @@ func TestConfirmDownRemembersALiveWorker(t *testing.T) {
 	w := register(t, newChecker(t, Settings{}), "http", address)
 	testenv.Eventually(t, "a live worker to be remembered", func() bool { return !w.ConfirmDown() && !w.confirmedUp.IsZero() })
 }
+
+func TestOnlyAPortForwarderClosesNewConnections(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		serve     func(net.Conn)
+		isSuspect bool
+		want      bool
+	}{
+		{"a forwarder", func(net.Conn) {}, true, true},
+		{"a forwarder whose worker counts as reachable", func(net.Conn) {}, false, false},
+		{"a server that dislikes the probe", func(c net.Conn) { c.Read(make([]byte, 1024)) }, true, false},
+	} {
+		w := register(t, newChecker(t, Settings{}), "http", listen(t, c.serve))
+		if c.isSuspect {
+			w.Suspect(io.EOF)
+		}
+		if got := w.ClosesNewConnections(); got != c.want {
+			t.Errorf("%s: %t", c.name, got)
+		}
+	}
+}

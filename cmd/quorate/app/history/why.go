@@ -99,13 +99,18 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	if c := x.Decision.Context; c != nil && c.Application().Concurrency.IsLimited() {
 		why.Steps = append(why.Steps, admin.Step{Step: "limit", Why: overload.NameOf(c.Application()), Detail: overload.Describe(&c.Application().Concurrency, x.Decision.HasSession())})
 	}
+	wait := in.ExplainWait(t, facts, &x.Decision)
+	if wait.Refusal != "" {
+		x.Decision.RefuseAsAbsent()
+		x.Outcome = wait.Refusal
+	}
 	addDecision(&why, &x, now, correct)
 	answer := x.Outcome
-	if wait := settings.ExplainWait(t, facts, &x.Decision); wait != "" {
-		why.Steps = append(why.Steps, admin.Step{Step: "wait", Detail: wait})
-		if n := x.Decision.Node; n == nil || !n.Suspect() {
-			answer += ", unless a worker returns in time"
-		}
+	if wait.Detail != "" {
+		why.Steps = append(why.Steps, admin.Step{Step: "wait", Detail: wait.Detail})
+	}
+	if n := x.Decision.Node; wait.Waits && (n == nil || !n.Suspect()) {
+		answer += ", unless a worker returns in time"
 	}
 	if why.Problem != "" {
 		answer += ", but it " + why.Problem + ": " + why.Consequence
