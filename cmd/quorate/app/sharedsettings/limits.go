@@ -111,11 +111,6 @@ func CheckEntrySize(cmds []fsm.Command) error {
 	return nil
 }
 
-func withNewestSchema(s *fsm.State) *fsm.State {
-	upgraded, _ := fsm.Preview(s, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
-	return upgraded
-}
-
 // PreviewTable returns the routing table of a cluster that is formed from c, without any workers.
 // c must have passed CheckShared.
 func PreviewTable(c *config.Config) *route.Table { return proxy.TableOf(previewState(c)) }
