@@ -19,7 +19,7 @@ import (
 )
 
 // refusal has parts of the message with which a replica refuses a state that is not finalized.
-var refusal = []string{"is not finalized", "log schema 9", "`quorate upgrade finalize`", "`quorate serve --finalize`"}
+var refusal = []string{"is not finalized", "log schema 9", "`quorate upgrade finalize", "`quorate serve --finalize`"}
 
 // withFinalizeFlag is a value for localcluster.Replica.Command that runs the binary under test with --finalize.
 func withFinalizeFlag(cmd *exec.Cmd) { cmd.Args = append(cmd.Args, "--finalize") }
@@ -160,7 +160,9 @@ func TestCheckRestartInPlaceNeedsTheFinalization(t *testing.T) {
 func TestCheckEmptyReplicaLeavesAnUnfinalizedCluster(t *testing.T) {
 	t.Parallel()
 	c, clients := startUnfinalizedCluster(t)
-	startAndAwaitRefusal(t, c, c.AddReplica("lb4"))
+	added, err := c.Add("lb4")
+	c.Must(err)
+	startAndAwaitRefusal(t, c, c.IndexOf(added.Name))
 	awaitSchema(c, fsm.MinSchema-1, 0, 1, 2)
 	t.Logf("figure: %s", clients.Stop())
 }
@@ -188,7 +190,6 @@ func TestCheckReplicasCatchUpWithAFinalizedCluster(t *testing.T) {
 	c.UpgradeReplica(2)
 
 	added := c.AddReplica("lb4")
-	c.StartReplica(added)
 	c.AwaitHealthy(added)
 	awaitSchema(c, fsm.MinSchema, 0, 1, 2, added)
 	checkUpgraded(t, c, clients, previousRelease)
