@@ -36,7 +36,7 @@ func TestVoteForNewVoter(t *testing.T) {
 					before = append(before[:2:2], s)
 				}
 				after := append(voters[:2:2], raft.Server{ID: newest, Address: raft.ServerAddress(newest)})
-				form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "5e0c2b1e-0b0f-4f0e-9f6e-000000500055"}
+				form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "5e0c2b1e-0b0f-4f0e-9f6e-000000500055", Version: fsm.SchemaVersion}
 				begun, err := fsm.EncodeEntry(fsm.Entry{Schema: 1, Time: time.Now().UnixMilli(), Commands: []fsm.Command{form}})
 				if err != nil {
 					t.Fatal(err)
