@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -74,6 +75,9 @@ func newModelReplica(state *fsm.State, obstacles []string) *modelReplica {
 	if has("lagging") {
 		r.delayResponsesOf(b)
 	}
+	if has("avoided") {
+		r.failNewSessionsOf(b)
+	}
 	b.SetSlow(has("slow") || has("silent"))
 	if has("silent") {
 		r.probe.SilentSince = time.Now().Add(-time.Minute)
@@ -99,22 +103,41 @@ func newModelReplica(state *fsm.State, obstacles []string) *modelReplica {
 	return r
 }
 
-// delayResponsesOf sends new sessions, to which one worker responds a hundred times more slowly.
+// delayResponsesOf sends new sessions, during which one worker becomes a hundred times slower.
 func (r *modelReplica) delayResponsesOf(slow *route.Node) {
 	for d := range r.table.Deployments() {
 		d.Context.SetChecked(true)
 	}
-	for i := range 200 {
+	for i := range 1200 {
 		f, sent := newShopRequest(), time.Now().Add(time.Duration(i)*time.Second)
 		f.Now = sent.UnixNano()
 		d := route.Decide(r.table, f)
 		d.Begin()
 		d.Sent(sent)
 		took := 10 * time.Millisecond
-		if d.Node == slow {
+		if d.Node == slow && i >= 400 {
 			took = time.Second
 		}
 		d.HeadersArrived(http.StatusOK, took)
+		d.End()
+	}
+}
+
+// failNewSessionsOf sends new sessions, all of which fail on one worker.
+func (r *modelReplica) failNewSessionsOf(broken *route.Node) {
+	for d := range r.table.Deployments() {
+		d.Context.SetChecked(true)
+	}
+	for range 200 {
+		f := newShopRequest()
+		f.Now = time.Now().UnixNano()
+		d := route.Decide(r.table, f)
+		d.Begin()
+		kind := outcome.Served
+		if d.Node == broken {
+			kind = outcome.WorkerError
+		}
+		d.RecordResult(f, route.Result{Kind: kind, IsPage: true, HasContent: kind == outcome.Served})
 		d.End()
 	}
 }

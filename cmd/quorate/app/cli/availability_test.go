@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/eligibility"
 )
 
-var obstacleNames = strings.Fields("down stopped disabled held drained withheld unreachable denies_all silent unchecked fails_check check_ignored ejected slow standby lagging")
+var obstacleNames = strings.Fields("down stopped disabled held drained withheld unreachable denies_all silent unchecked fails_check check_ignored ejected slow standby avoided lagging")
 
 // obstacleSets returns no obstacle, each obstacle, and each pair that can occur.
 func obstacleSets() [][]string {
