@@ -40,7 +40,7 @@ func TestDataDirectoriesOpenWhole(t *testing.T) {
 		stored := mustReadBackup(t, c.Dir)
 		for i, r := range c.Replicas {
 			if f.schema < fsm.MinSchema {
-				r.Command = func(cmd *exec.Cmd) { cmd.Args = append(cmd.Args, "--finalize") }
+				r.Command = withFinalizeFlag
 			}
 			c.StartReplica(i)
 		}
@@ -75,6 +75,38 @@ func TestDataDirectoriesOpenWhole(t *testing.T) {
 	})
 }
 
+// A recovery needs no flag, and keeps the schema version, so the survivor then needs --finalize.
+func TestSurvivorOfAnOlderReleaseIsRecovered(t *testing.T) {
+	t.Parallel()
+	f := fixture{releases[len(releases)-2], 3}
+	c := newCluster(t, f.replicas)
+	f.unpack(t, c.Dir)
+	survivor := c.Replicas[0]
+	e2ekit.Run(t, "recover", "--yes", "--config", survivor.File)
+	checkIsRefused(t, survivor)
+
+	survivor.Command = withFinalizeFlag
+	c.StartReplica(0)
+	e2ekit.AwaitCLI(t, c, "workers weight green-1 70%", 0)
+	s, err := fetchState(c, 0)
+	c.Must(err)
+	c.Must(checkContents(s, contentsOf(f.release)))
+}
+
+func withFinalizeFlag(cmd *exec.Cmd) { cmd.Args = append(cmd.Args, "--finalize") }
+
+// checkIsRefused checks that a replica exits, because it needs --finalize.
+func checkIsRefused(t *testing.T, r *localcluster.Replica) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), e2ekit.Timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, e2ekit.Binary, "serve", "--config", r.File)
+	output, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(output), "--finalize") {
+		t.Errorf("%s: %v: %s", r.Name, err, output)
+	}
+}
+
 // Without --finalize, a replica refuses the directory of a release before the previous one, and changes no data.
 func TestOlderDirectoriesAreRefusedUnchanged(t *testing.T) {
 	t.Parallel()
@@ -86,13 +118,7 @@ func TestOlderDirectoriesAreRefusedUnchanged(t *testing.T) {
 				break // TestDataDirectoriesOpenWhole starts these without the flag
 			}
 			before := readFiles(t, r.Dir)
-			ctx, cancel := context.WithTimeout(t.Context(), e2ekit.Timeout)
-			cmd := exec.CommandContext(ctx, e2ekit.Binary, "serve", "--config", r.File)
-			output, err := cmd.CombinedOutput()
-			cancel()
-			if cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(output), "--finalize") {
-				t.Errorf("%s: %v: %s", r.Name, err, output)
-			}
+			checkIsRefused(t, r)
 			if after := readFiles(t, r.Dir); after != before {
 				t.Errorf("%s: the files were\n%s\nand are\n%s", r.Name, before, after)
 			}
