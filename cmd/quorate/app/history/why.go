@@ -27,7 +27,7 @@ func (p *Past) Explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
 	}
 	raised, _ := fsm.Preview(p.State, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.MinSchema})
 	why := NewPast(raised, p.Index, p.Instant, p.Picture).explain(q, settings)
-	note := fmt.Sprintf("this state has log schema %d, and is routed as if it were raised to %d; the replicas may have routed it differently", p.State.Schema(), fsm.MinSchema)
+	note := fmt.Sprintf("routed as log schema %[2]d, not %[1]d; the real routing may have differed", p.State.Schema(), fsm.MinSchema)
 	why.Steps = slices.Insert(why.Steps, 0, admin.Step{Step: "upgrade", Detail: note})
 	return why
 }
