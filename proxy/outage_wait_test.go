@@ -493,3 +493,16 @@ func TestRequestsWaitThroughEachStepOfASwap(t *testing.T) {
 	one.read("POST").want(t, 200, "w1")
 	two.read("POST").want(t, 200, "w2")
 }
+
+func TestRequestWaitsBetweenAWorkersNewRegistrationAndItsDeployment(t *testing.T) {
+	t.Parallel()
+	r := startPatient(t)
+	w := startWorker(t, respondWithName("w1"))
+	r.register("w1", w)
+	config := r.state.Node("w1").Config
+	r.apply(fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true})
+	r.apply(fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &config})
+	c := r.sendAndAwaitWaiting("POST /")
+	r.register("w1", w)
+	c.read("POST").want(t, 200, "w1")
+}
