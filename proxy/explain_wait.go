@@ -58,7 +58,7 @@ func (in *Inspection) ExplainWait(t *route.Table, f route.Request, d *route.Deci
 
 // obstacleToWaiting returns why an inspected request would not wait on the running replica p, or "".
 func (x *exchange) obstacleToWaiting(p *Proxy, e *expectation, isReturning bool) string {
-	r := waitingRequest{e.application, x.sender(e.Limit.IsSet, isReturning), x.body.memoryWhileWaiting()}
+	r := waitingRequest{e.application, x.sender(p.Table(), e.application, e.Limit.IsSet, isReturning), x.body.memoryWhileWaiting()}
 	switch {
 	case x.mayHideDisconnect():
 		return "an HTTP/1.1 body of more than 64 KiB does not wait"

@@ -5,14 +5,16 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // A waiting request holds a connection, thread or stream of its sender, which the sender also needs for other
 // applications. Unless an operator has asked for the wait, a sender therefore has only a few waiting requests.
 
 const (
-	// maxWaitingOfAddress applies to front ends, and to browsers, which can be behind an unrecognized front end.
+	// maxWaitingOfAddress applies to any address, because it can be that of a front end that adds no header.
 	maxWaitingOfAddress = 64
 	// maxWaitingInBackground leaves a browser two of its six HTTP/1.1 connections.
 	maxWaitingInBackground = 4
@@ -25,10 +27,11 @@ type sender struct {
 }
 
 // sender returns the sender of a request. isRequested means that wait_worker or WaitWorker is set, and isReturning that
-// only the worker's proof of identity keeps the request from it.
-func (x *exchange) sender(isRequested, isReturning bool) sender {
+// only the worker's proof of identity keeps the request from it. The table t shows which applications the wait could harm.
+func (x *exchange) sender(t *route.Table, application appid.ID, isRequested, isReturning bool) sender {
 	address := netip.AddrPortFrom(x.peer.Addr, 0)
 	agent, _ := x.req.HeaderValue("User-Agent", 0)
+	isBrowser := strings.HasPrefix(agent, "Mozilla/")
 	switch {
 	case isRequested:
 		return sender{address, maxWaitingTotal}
@@ -39,12 +42,22 @@ func (x *exchange) sender(isRequested, isReturning bool) sender {
 	case x.downstream.multiplexed():
 		streams := cmp.Or(x.p.cfg.MaxStreams, maxWaitingTotal)
 		return sender{netip.AddrPortFrom(x.peer.Addr, x.peer.Port), streams - streams/3}
-	case !strings.HasPrefix(agent, "Mozilla/"):
-		return sender{address, maxWaitingTotal}
-	case x.req.isNavigation():
+	case isBrowser && !x.req.isNavigation() && !isReturning:
+		return sender{address, maxWaitingInBackground}
+	case isBrowser || servesOthers(t, application):
 		return sender{address, maxWaitingOfAddress}
 	}
-	return sender{address, maxWaitingInBackground}
+	return sender{address, maxWaitingTotal} // such as a batch job with a thousand connections
+}
+
+// servesOthers reports whether a reachable worker has another application than the given one.
+func servesOthers(t *route.Table, application appid.ID) bool {
+	for d := range t.Deployments() {
+		if !d.Node.Suspect() && d.Context.ID() != application {
+			return true
+		}
+	}
+	return false
 }
 
 // isFromFrontEnd reports whether the request shows signs of an HTTP proxy. A front end that sends the PROXY protocol

@@ -134,7 +134,7 @@ func TestBrowserKeepsConnectionsForOtherApplications(t *testing.T) {
 	}
 	r.get("/", browserAgent, "Sec-Fetch-Mode: cors").want(t, 503, "")
 
-	// The pages of other users at the same address still wait, and so do programs.
+	// The pages of other users at the same address still wait, and so do programs while there is no other application.
 	for range maxWaitingOfAddress - maxWaitingInBackground {
 		r.sendAndAwaitWaiting("POST /", browserAgent, "Sec-Fetch-Mode: navigate")
 	}
@@ -145,6 +145,20 @@ func TestBrowserKeepsConnectionsForOtherApplications(t *testing.T) {
 	r.wantWaitResults("65 forwarded, 2 over_limit")
 	r.tell(fsm.OpStop, "w1", "/")
 	r.sendAndAwaitWaiting("POST /", browserAgent, "Sec-Fetch-Mode: cors")
+}
+
+// The address can be that of a front end that adds no header.
+func TestProgramsOfOneAddressLeaveRoomForOtherApplications(t *testing.T) {
+	t.Parallel()
+	r, _ := startWithStoppedWorker(t, nil)
+	r.register("w2", startWorker(t, respondWithName("w2")))
+	r.tell(fsm.OpEnable, "w2", "/shop")
+	r.tell(fsm.OpStop, "w2", "/")
+	for range maxWaitingOfAddress {
+		r.sendAndAwaitWaiting("POST /", "User-Agent: okhttp/4")
+	}
+	r.get("/", "User-Agent: okhttp/4").want(t, 503, "")
+	r.get("/shop/", "User-Agent: okhttp/4").want(t, 200, "w2")
 }
 
 func TestHTTP2ConnectionKeepsStreamsForOtherApplications(t *testing.T) {
@@ -172,7 +186,7 @@ func TestSessionThatCannotWaitForItsUnobservedWorkerDoesNotFailOver(t *testing.T
 	r.HealthOf(r.Table().Node("w1")).RecordUnobserved()
 	const session = "Cookie: JSESSIONID=1.w1"
 	r.sendAndAwaitWaiting("POST /", session, forwardedFor)
-	for range maxWaitingInBackground - 1 {
+	for range maxWaitingOfAddress - 1 { // the worker probably runs, so background requests wait too
 		r.sendAndAwaitWaiting("POST /", session, browserAgent)
 	}
 	r.get("/", session, browserAgent).want(t, 503, "")
