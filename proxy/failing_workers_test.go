@@ -69,6 +69,33 @@ func TestNewSessionsAvoidAWorkerThatFailsPagesAndServesScripts(t *testing.T) {
 	}
 }
 
+func TestOnePageAtATimeTriesAWorkerThatFailsSlowly(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, nil)
+	release := make(chan struct{})
+	defer close(release)
+	r.register("bad", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		if strings.Contains(q.line, "/slow") {
+			<-release
+		}
+		return failPaths("/page", "bad")(c, q)
+	}))
+	r.register("good", startWorker(t, respondWithName("good")))
+	r.setApplication(fsm.Application{IgnoresLag: true})
+	r.countResponses(4, "/page")
+	testenv.Eventually(t, "the pause to end", func() bool { return r.countResponses(2, "/app.js")["bad"] > 0 })
+
+	began, bad := time.Now(), r.Table().Node("bad")
+	before := bad.Elected() + r.Table().Node("good").Elected()
+	for i := range uint64(10) {
+		dial(t, r.addr).send("GET /slow HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		testenv.Eventually(t, "the request to be routed", func() bool { return bad.Elected()+r.Table().Node("good").Elected() > before+i })
+	}
+	if got, allowed := bad.InFlight(), 1+int64(time.Since(began)/time.Second); got < 1 || got > allowed {
+		t.Errorf("%d pages are trying the worker, want one for each second", got)
+	}
+}
+
 func TestFailingScriptsMoveNoNewSession(t *testing.T) {
 	r := startProxy(t, nil)
 	r.register("w1", startWorker(t, failPaths(".js", "w1")))
@@ -164,7 +191,7 @@ func TestRequestStaysOnASilentWorkerWhileNewSessionsAvoidIt(t *testing.T) {
 	frozen := r.Table().Node("frozen")
 	testenv.Eventually(t, "the request to reach its worker", func() bool { return frozen.InFlight() == 1 })
 	r.setLoad("w2", 100)
-	testenv.Eventually(t, "the check that the request has started", frozen.Slow)
+	testenv.Eventually(t, "the request to note the silence", func() bool { return frozen.HasFallenSilent(time.Now().UnixNano()) })
 	for range 4 {
 		r.get("/").want(t, 200, "w2")
 	}

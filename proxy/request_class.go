@@ -19,6 +19,9 @@ func (x *exchange) class() outcome.Class {
 	return outcome.Primary
 }
 
+// isPage reports whether the request is for a page or an API call of an HTTP application.
+func (x *exchange) isPage() bool { return !x.facts.IsTCP() && x.class() == outcome.Primary }
+
 // isAssetPath reports whether a path names a style sheet, a script, an image or a font.
 func isAssetPath(path string) bool {
 	end := path[max(0, len(path)-len(".woff2")):]

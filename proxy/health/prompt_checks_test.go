@@ -61,6 +61,34 @@ func TestHurryChecksOncePerInterval(t *testing.T) {
 	}
 }
 
+func TestLongWaitCountsAsSilenceUntilTheCheckIsAnswered(t *testing.T) {
+	for probe, isNoted := range map[string]bool{"auto": true, "none": false} {
+		answer := make(chan struct{})
+		w := register(t, newChecker(t, Settings{Probe: probe}), "ajp", listen(t, func(conn net.Conn) {
+			conn.Read(make([]byte, len(cping)))
+			<-answer
+			conn.Write(cpong)
+		}))
+		sent := time.Now()
+		now := sent.Add(SuspiciousWait)
+		want := func(when string, isSilent bool) {
+			t.Helper()
+			if w.node.HasFallenSilent(now.UnixNano()) != isSilent {
+				t.Errorf("probe %s, %s: want silence %t", probe, when, isSilent)
+			}
+		}
+		w.NoteWait(sent, now.Add(-time.Millisecond))
+		want("after a short wait", false)
+		w.NoteWait(sent, now)
+		want("during the check", isNoted)
+		close(answer)
+		w.checker.Wait()
+		want("after the check", false)
+		w.NoteWait(sent, now)
+		want("while the long request continues", false)
+	}
+}
+
 func TestOnlyTheFirstResponseAfterARefusalIsAReturn(t *testing.T) {
 	w, _ := countChecks(t, Settings{})
 	w.Suspect(syscall.ECONNREFUSED)

@@ -29,7 +29,8 @@ func (n *Node) NoteAnswer() {
 	}
 }
 
-func (n *Node) hasFallenSilent(now int64) bool {
+// HasFallenSilent reports whether NoteSilence is in effect at a time in Unix ns.
+func (n *Node) HasFallenSilent(now int64) bool {
 	noted := n.silenceNoted.Load()
 	return noted != 0 && now-noted < maxPause
 }
@@ -39,11 +40,19 @@ func (c *Context) failsNewSessions(now int64) bool {
 	if failures < failuresInARow {
 		return false
 	}
-	return now-c.lastFailedPage.Load() < min(firstPause<<(failures-failuresInARow), maxPause)
+	return now-c.pausedSince.Load() < min(firstPause<<(failures-failuresInARow), maxPause)
 }
 
+// TriesFailingWorker reports whether the request is a new session for a worker whose last pages have failed.
+func (d *Decision) TriesFailingWorker() bool {
+	return d.newSession && !d.Exempt && d.Context.failedPages.inARow() >= failuresInARow
+}
+
+// RestartPause keeps further new sessions away while a page tries a failing worker, which can take long to fail.
+func (c *Context) RestartPause(now time.Time) { c.pausedSince.Store(now.UnixNano()) }
+
 func (c *candidate) needsAvoiding(now int64) bool {
-	return c.context.failsNewSessions(now) || c.node.hasFallenSilent(now)
+	return c.context.failsNewSessions(now) || c.node.HasFallenSilent(now)
 }
 
 // FailuresWhileAvoided returns how many pages in a row have failed, if new sessions have recently passed over the
@@ -83,21 +92,24 @@ func (d *Decision) skipFailing(e *selection, selected *candidate, f *Request, tr
 }
 
 // drawSoundPeer selects by weight among the substitutes for c that need no avoiding themselves. It returns nil if
-// they are too few for the turns of all workers that do.
+// they are too few for the turns of all workers that do. That counts workers and not load factors, because a
+// broken worker is idle, and so reports a higher load factor than a sound one.
 func (e *selection) drawSoundPeer(c *candidate, mustBeClean bool, now int64) *candidate {
 	sound := lottery{draw: e.drawFor(c)}
-	avoided := c.node.rank.step()
+	var substitutes uint64
+	avoided := uint64(1)
 	rampTime := e.table.roundRobin.rampTime()
 	for _, peer := range e.samplePeers(make([]*candidate, 0, maxCompared), c, sound.draw) {
 		switch {
 		case peer.needsAvoiding(now):
-			avoided += peer.node.rank.step()
+			avoided++
 		case mustBeClean && peer.context.failedPages.among(cleanPages) > 0:
 		case peer.maySubstituteFor(c, rampTime):
+			substitutes++
 			sound.enter(peer)
 		}
 	}
-	if !canTakeOver(sound.weight, avoided) {
+	if !canTakeOver(substitutes, avoided) {
 		return nil
 	}
 	return sound.winner

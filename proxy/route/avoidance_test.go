@@ -139,6 +139,16 @@ func TestLastSoundWorkerIsNotFlooded(t *testing.T) {
 	}
 }
 
+func TestBrokenWorkerIsAvoidedAlthoughItReportsTheLowestLoad(t *testing.T) {
+	withCrowd(t, 2, func(t *testing.T, c *crowd) {
+		c.apply(t, statusCommand("w2", 20))
+		c.fails = failsOn("w1")
+		if got := c.visit(100); got["w1"] != 5 {
+			t.Errorf("the workers have received %v", got)
+		}
+	})
+}
+
 func TestCanaryTakesNoTurnsOfABrokenWorker(t *testing.T) {
 	withCrowd(t, 2, func(t *testing.T, c *crowd) {
 		c.apply(t, fsm.SetWeight("w2", 50))

@@ -143,7 +143,29 @@ func (e *selection) substitutesFor(list []*candidate, c *candidate, draw uint64)
 
 // isSuspiciouslyFast reports whether a peer's mean is less than half of what this worker is expected to take.
 func (r *responseTimes) isSuspiciouslyFast(mean int64) bool {
-	return 2*mean+timingNoise < r.expected.Load()
+	return isMuchShorter(mean, r.expected.Load())
+}
+
+func isMuchShorter(a, b int64) bool { return 2*a+timingNoise < b }
+
+// pastBeside returns the 90th percentile from the worker's past that replaces that of peers with the given mean, or 0.
+// Workers that respond at once can have broken together, so the first to recover is judged by its slowest past.
+func (r *responseTimes) pastBeside(mean int64) int64 {
+	switch {
+	case mean < minWorkTime && isMuchShorter(mean, r.slowest.Load()):
+		return 2 * r.slowest.Load() // which few responses exceed
+	case r.isSuspiciouslyFast(mean):
+		return r.usualP90.Load()
+	}
+	return 0
+}
+
+// recordPast makes the present times the worker's past.
+func (r *responseTimes) recordPast() {
+	mean := r.mean.Load()
+	r.usual.Store(mean)
+	r.usualP90.Store(r.p90.Load())
+	r.slowest.Store(max(mean, r.slowest.Load()))
 }
 
 // mayYieldTo reports whether the times of a peer allow it to take this worker's turns.
@@ -152,8 +174,10 @@ func (r *responseTimes) mayYieldTo(peer *responseTimes) bool {
 	if !r.isSuspiciouslyFast(mean) {
 		return true
 	}
-	hasPast := r.usual.Load() > 0
-	return hasPast && mean >= minWorkTime
+	usual := r.usual.Load()
+	// A busy host can make a worker that does little work seem several times as slow as its peer.
+	doesNoWork := mean < minWorkTime && usual >= minLateness
+	return usual > 0 && !doesNoWork
 }
 
 // updateExpected decides how long a sound worker takes, given the sorted means of at least one of its peers.
@@ -172,8 +196,7 @@ func (r *responseTimes) updateExpected(means []int64, peers int) {
 	mean := r.mean.Load()
 	isSettled := r.samples.Load() >= minSamples && r.strikes.Load() == 0
 	if isSettled && mean <= max(r.usual.Load(), yardstick+yardstick/4) {
-		r.usual.Store(mean)
-		r.usualP90.Store(r.p90.Load())
+		r.recordPast()
 	}
 
 	switch usual := r.usual.Load(); {
@@ -229,17 +252,19 @@ func (e *selection) updateLimits(c *candidate, draw uint64) {
 	if mean <= p90 && !hasFewTurns {
 		stalledAfter = max(3*p90/4, mean+mean/8, minStall)
 	}
-	if times.isSuspiciouslyFast(mean) {
-		p90 = times.usualP90.Load()
-		stalledAfter = 0 // such peers would never stall in return
+	lateAfter := lateLimit(p90)
+	if past := times.pastBeside(mean); past > 0 {
+		lateAfter = lateLimit(past)
+		stalledAfter = lateAfter // such peers would never stall in return
 	}
-	lateAfter := p90 + max(p90, minLateness)
 	times.lateAfter.Store(lateAfter)
 	times.stalledAfter.Store(stalledAfter)
 	if times.p90.Load() <= lateAfter {
 		times.strikes.Store(0) // the peers have become slow too
 	}
 }
+
+func lateLimit(p90 int64) int64 { return p90 + max(p90, minLateness) }
 
 // drawSubstitute selects by weight among the substitutes for c that keep up. It returns nil if they cannot
 // take over.

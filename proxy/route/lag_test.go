@@ -230,6 +230,23 @@ func TestMajorityThatOnlyRedirectsIsNoYardstick(t *testing.T) {
 	})
 }
 
+func TestFirstWorkerToRecoverFromASharedOutageDoesNotLag(t *testing.T) {
+	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+		var broken []int
+		s.respond = func(n int, work time.Duration) (int, time.Duration) {
+			if slices.Contains(broken, n) {
+				return http.StatusOK, 2 * time.Millisecond
+			}
+			return http.StatusOK, 6 * work
+		}
+		s.run(40, 20*time.Second)
+		broken = []int{1, 2}
+		s.run(40, time.Minute)
+		broken = []int{1}
+		s.wantBrokenWorkersToGainNothing(t, 1, 2)
+	})
+}
+
 func TestOneOfTwoWorkersLagsOnlyIfItHasBecomeSlower(t *testing.T) {
 	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
 		s.slowDown(10, 1)
@@ -247,6 +264,26 @@ func TestOneOfTwoWorkersLagsOnlyIfItHasBecomeSlower(t *testing.T) {
 			t.Error("want at most a quarter")
 		}
 	})
+}
+
+func TestWorkerThatBecomesSlowerBesideAPeerThatRespondsAtOnce(t *testing.T) {
+	for usual, wantsLag := range map[time.Duration]bool{15 * time.Millisecond: true, 100 * time.Millisecond: false} {
+		simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+			took := usual
+			s.respond = func(n int, _ time.Duration) (int, time.Duration) {
+				if n == 1 {
+					return http.StatusOK, took
+				}
+				return http.StatusOK, 2 * time.Millisecond
+			}
+			s.run(80, 10*time.Second)
+			took = 400 * time.Millisecond
+			s.run(80, 20*time.Second)
+			if got := s.laggingWorkers(); (got != nil) != wantsLag {
+				t.Errorf("after %s, %v lag", usual, got)
+			}
+		})
+	}
 }
 
 func TestGradualDeclineDoesNotBecomeTheNorm(t *testing.T) {

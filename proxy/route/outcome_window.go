@@ -19,7 +19,7 @@ type outcomeWindow struct {
 	emptySessions  history // of the new sessions, those that got no content
 	failedPages    history // of the new sessions that began with a page
 
-	lastFailedPage  atomic.Int64 // in Unix ns
+	pausedSince     atomic.Int64 // when a page last failed, or tried a failing worker, in Unix ns
 	lastCheckFailed atomic.Bool
 
 	// The sums since the last call of TakeOutcomes. Only new sessions can take part in an experiment.
@@ -71,7 +71,7 @@ func (w *outcomeWindow) addNewSession(r Result) {
 		return
 	}
 	if hasFailed {
-		w.lastFailedPage.Store(time.Now().UnixNano())
+		w.pausedSince.Store(time.Now().UnixNano())
 	}
 	w.failedPages.add(hasFailed)
 }

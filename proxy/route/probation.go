@@ -9,8 +9,8 @@ import (
 // A probation gives a worker that lags its full share again, because only requests can fill an empty cache.
 //
 // It begins with a short round. If the worker answers any request as fast as its peers would, a longer round
-// follows, and further rounds for as long as the share of such responses grows. A worker that is slow for another
-// reason therefore costs few requests.
+// follows, and further rounds for as long as the share of such responses grows. A worker that stays slow
+// therefore gets one or two rounds, and its later probations become ever rarer.
 //
 // The first round can be too short for a single hit in a cache, so any later response counts too. Of the other
 // rounds only the second half counts, because an overloaded worker is fast until its queue has grown again.
@@ -20,6 +20,7 @@ type probation struct {
 
 	mu        sync.Mutex // guards the fields below, and writes to awaited
 	began     int64      // in Unix ns
+	pause     int64      // from then until the next probation
 	size      int32      // of the round
 	fast      int32      // the fast responses that count
 	lastShare float64    // of fast responses in the previous round
@@ -46,10 +47,16 @@ func (p *probation) noteRequest() {
 func (p *probation) begin(now int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now-p.began > probationInterval {
-		p.began = now
-		p.beginRound(firstRound, 0)
+	switch elapsed := now - p.began; {
+	case elapsed <= p.pause:
+		return
+	case elapsed <= p.pause+probationInterval: // the last one has not helped
+		p.pause *= 2
+	default:
+		p.pause = probationInterval
 	}
+	p.began = now
+	p.beginRound(firstRound, 0)
 }
 
 // noteResponse records a response, and begins the next round if the worker has earned it and still needs it.

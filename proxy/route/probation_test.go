@@ -37,14 +37,14 @@ func TestProbationOfASlowWorkerIsShortAndRare(t *testing.T) {
 		s.run(80, 10*time.Second)
 		s.slowDown(10, 1)
 		var minutes []int
-		for minute := range 25 {
+		for minute := range 35 {
 			s.run(80, time.Minute)
 			if s.served[1] > firstRound {
 				minutes = append(minutes, minute)
 			}
 			s.wantShare(t, 1, 0.1, 2.2)
 		}
-		if !slices.Equal(minutes, []int{0, 10, 20}) {
+		if !slices.Equal(minutes, []int{0, 10, 30}) {
 			t.Errorf("w1 is on probation in the minutes %v", minutes)
 		}
 	})
@@ -86,4 +86,20 @@ func TestProbationContinuesOnlyWhileTheWorkerImproves(t *testing.T) {
 	want("after the interval", p.playRound(1, 1, false), firstRound)
 	p.noteResponse(true, true)
 	want("after a recovery", p.playRound(0, 1, true), 0)
+}
+
+func TestFastErrorsEarnNoRound(t *testing.T) {
+	for status, want := range map[int]bool{http.StatusOK: true, http.StatusInternalServerError: false} {
+		var r responseTimes
+		r.stalledAfter.Store(int64(time.Second))
+		r.probation.begin(2 * probationInterval)
+		for range firstRound {
+			r.strikes.Store(maxStrikes)
+			r.noteRequest(1)
+			r.noteResponse(1, int64(time.Millisecond), status)
+		}
+		if got := r.probation.hasTurns(); got != want {
+			t.Errorf("another round after fast responses with %d: %t", status, got)
+		}
+	}
 }

@@ -51,8 +51,8 @@ func (l *lottery) enter(c *candidate) {
 	}
 }
 
-// canTakeOver reports whether substitutes can take the turns of other workers without being flooded. Both
-// arguments are total weights. No substitute then receives more than three times its share.
+// canTakeOver reports whether substitutes can take the turns of other workers without being flooded. The
+// arguments are total weights or numbers of workers.
 func canTakeOver(substitutes, others uint64) bool { return 2*substitutes >= others }
 
 // drawFor returns an evenly distributed number for this turn of c.

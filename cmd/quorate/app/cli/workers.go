@@ -263,7 +263,7 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 			t.Note(slowStartNote(w.SlowStart))
 		}
 		if paths := w.AvoidedContexts(); len(paths) > 0 {
-			t.Note("has just failed, so new sessions avoid it for " + textfmt.Some(paths, 3))
+			t.Note("has just failed, and briefly gets no new sessions for " + textfmt.Some(paths, 3))
 		}
 		if paths := w.LaggingContexts(); len(paths) > 0 {
 			t.Note("lags, and gets fewer new sessions for " + textfmt.Some(paths, 3))

@@ -146,3 +146,24 @@ func TestLaggingWorkerIsAvoidedAndShown(t *testing.T) {
 	})
 	load.Stop()
 }
+
+func TestBrokenWorkerIsAvoidedAndShown(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop")
+	broken := e2ekit.NewWorker(t, localcluster.WorkerConfig{
+		Name: "w2", Contexts: []string{"/shop"}, Balancers: []string{c.Replicas[0].MCMP},
+		Intercept: func(w http.ResponseWriter, r *http.Request) bool {
+			w.WriteHeader(http.StatusInternalServerError)
+			return true
+		},
+	})
+	broken.Register()
+	c.AwaitWorkersUp("w1", "w2")
+	load := loadgen.Start(t, loadgen.Config{Targets: []string{c.Replicas[0].Traffic}, Rate: 50, MayFail: true, Visit: loadgen.Get("/shop/plain")})
+	load.WaitUntil("w2 to be avoided", func(list loadgen.Records) bool {
+		return len(list.Failed()) >= 2 && len(list) > 100 && len(list[len(list)-100:].Failed()) <= 1
+	})
+	expectCLI(c, 0, "has just failed, and briefly gets no new sessions for /shop", "workers")
+	load.Stop()
+}
