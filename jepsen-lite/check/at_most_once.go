@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -20,7 +21,7 @@ func checkAtMostOnce(f *analysis) Verdict {
 			at = append(at, a.Who)
 		}
 		switch {
-		case len(at) > 1 && (isPost(o) || !f.mayHaveLostConnection(o, at[:len(at)-1])):
+		case len(at) > 1 && (isPost(o) || !f.mayHaveLostConnection(o, at[:len(at)-1], arrivals[len(at)-1].Began)):
 			findings = append(findings, fmt.Sprintf("%s %s reached workers %d times: %v", o, o.ID, len(at), at))
 		case len(at) == 0 && isPost(o) && o.Outcome == history.OK:
 			findings = append(findings, fmt.Sprintf("%s %s succeeded without reaching a worker", o, o.ID))
@@ -30,9 +31,12 @@ func checkAtMostOnce(f *analysis) Verdict {
 }
 
 // mayHaveLostConnection reports whether a fault can have broken the connection of a request to its replica, or
-// the replica's connection to one of the workers. A frozen worker keeps its connections.
-func (f *analysis) mayHaveLostConnection(request *history.Operation, workers []string) bool {
-	overlaps := func(fault *history.Operation) bool { return spans{spanOf(fault)}.overlaps(spanOf(request)) }
+// the replica's connection to one of the workers. A frozen worker keeps its connections. The last
+// arrival can follow the end of the request, because a replica needs some time to notice that a client has left.
+func (f *analysis) mayHaveLostConnection(request *history.Operation, workers []string, lastArrival time.Time) bool {
+	overlaps := func(fault *history.Operation) bool {
+		return spans{spanOf(fault)}.overlaps(span{request.Began, lastArrival})
+	}
 	for down := range f.operationsOf(history.Down) {
 		isOnPath := down.Who == request.Via || slices.Contains(workers, down.Who)
 		if isOnPath && down.What != history.Frozen && overlaps(down) {

@@ -259,6 +259,12 @@ func TestRequestMustArriveAtMostOnce(t *testing.T) {
 		{name: "a GET whose replica has crashed", build: get, corrupt: againDuring(history.Operation{Kind: history.Down, Who: "lb1"})},
 		{name: "a GET whose worker is cut off", build: get, corrupt: againDuring(history.Operation{Kind: history.Cut, Who: "lb1", Via: "w1"})},
 		{name: "a GET whose client is cut off", build: get, corrupt: againDuring(history.Operation{Kind: history.Cut, Who: "lb1", Via: history.Users})},
+		{name: "a GET whose worker has crashed just after its client left", build: get, corrupt: func(r *Run) {
+			crashed := r.Operations[len(r.Operations)-1].Ended.Add(step)
+			again(r)
+			r.Operations[len(r.Operations)-1].Began = crashed.Add(step)
+			r.Operations = append(r.Operations, history.Operation{Kind: history.Down, Who: "w1", Began: crashed, Ended: crashed.Add(time.Second)})
+		}},
 		{"a GET whose worker is frozen", "2 times", get, againDuring(history.Operation{Kind: history.Down, Who: "w1", What: history.Frozen})},
 		{"a GET beside another worker's crash", "2 times", get, againDuring(history.Operation{Kind: history.Down, Who: "w2"})},
 		{"a GET whose worker fails", "2 times", get, againDuring(history.Operation{Kind: history.Sick, Who: "w1"})},
