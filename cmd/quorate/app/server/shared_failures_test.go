@@ -59,12 +59,14 @@ func TestWhyKnowsTheGracePeriodNowAndInThePast(t *testing.T) {
 
 func testGracePeriod(t *testing.T, s *servertest.Server) {
 	var checks atomic.Int64
+	var areRegistered atomic.Bool
 	s.AddWorker(t, servertest.Worker{Name: "w1", Contexts: []string{"/shop"}, Handler: func(w http.ResponseWriter, _ *http.Request) {
-		if checks.Add(1) > 2 {
+		if checks.Add(1) > 2 && areRegistered.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	}})
 	s.AddWorker(t, servertest.Worker{Name: "w2", Contexts: []string{"/shop"}})
+	areRegistered.Store(true)
 	says := func(at, text string) bool {
 		return strings.Contains(s.Call(t, "GET /api/v1/why?path=/shop/&cookie=JSESSIONID%3Da.w1&at="+at, "").Body, text)
 	}
