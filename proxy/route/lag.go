@@ -30,6 +30,10 @@ const (
 	// unknownTime makes every peer suspiciously fast.
 	unknownTime = int64(24 * time.Hour)
 
+	// The approximate numbers of updates in a worker's lasting mean. They take at least 15 seconds and an hour.
+	lastingRiseWindow = 64
+	lastingFallWindow = 16384
+
 	// Beyond freeStrikes, each strikesPerHalving halve the worker's share, down to a 64th.
 	freeStrikes       = 8
 	strikesPerHalving = 2
@@ -149,23 +153,28 @@ func (r *responseTimes) isSuspiciouslyFast(mean int64) bool {
 func isMuchShorter(a, b int64) bool { return 2*a+timingNoise < b }
 
 // pastBeside returns the 90th percentile from the worker's past that replaces that of peers with the given mean, or 0.
-// Workers that respond at once can have broken together, so the first to recover is judged by its slowest past.
+// Workers that respond at once can have broken together, so the first to recover is judged by its lasting mean.
 func (r *responseTimes) pastBeside(mean int64) int64 {
 	switch {
-	case mean < minWorkTime && isMuchShorter(mean, r.slowest.Load()):
-		return 2 * r.slowest.Load() // which few responses exceed
+	case mean < minWorkTime && isMuchShorter(mean, r.lasting.Load()):
+		return 2 * r.lasting.Load() // which few responses exceed
 	case r.isSuspiciouslyFast(mean):
 		return r.usualP90.Load()
 	}
 	return 0
 }
 
-// recordPast makes the present times the worker's past.
+// recordPast makes the present times the worker's past. The lasting mean follows them slowly, so that a shared pause
+// hardly raises it, and a shared outage hardly lowers it.
 func (r *responseTimes) recordPast() {
 	mean := r.mean.Load()
 	r.usual.Store(mean)
 	r.usualP90.Store(r.p90.Load())
-	r.slowest.Store(max(mean, r.slowest.Load()))
+	lasting, window := r.lasting.Load(), int64(lastingFallWindow)
+	if mean > lasting {
+		window = lastingRiseWindow
+	}
+	r.lasting.Store(lasting + (mean-lasting)/window)
 }
 
 // mayYieldTo reports whether the times of a peer allow it to take this worker's turns.

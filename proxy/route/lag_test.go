@@ -241,9 +241,30 @@ func TestFirstWorkerToRecoverFromASharedOutageDoesNotLag(t *testing.T) {
 		}
 		s.run(40, 20*time.Second)
 		broken = []int{1, 2}
-		s.run(40, time.Minute)
+		s.run(40, 10*time.Minute)
 		broken = []int{1}
 		s.wantBrokenWorkersToGainNothing(t, 1, 2)
+	})
+}
+
+func TestSharedPauseDoesNotBecomeTheNormOfFastWorkers(t *testing.T) {
+	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+		const pauseBegins, pauseEnds = 10 * time.Second, 11 * time.Second
+		isSlow := false
+		s.respond = func(n int, _ time.Duration) (int, time.Duration) {
+			switch {
+			case s.clock >= pauseBegins && s.clock < pauseEnds:
+				return http.StatusOK, pauseEnds - s.clock
+			case isSlow && n == 1:
+				return http.StatusOK, 300 * time.Millisecond
+			}
+			return http.StatusOK, 2 * time.Millisecond
+		}
+		s.run(100, time.Minute)
+		isSlow = true
+		s.run(100, 10*time.Second)
+		s.run(100, 10*time.Second)
+		s.wantShare(t, 1, 0, 3)
 	})
 }
 

@@ -23,7 +23,7 @@ type responseTimes struct {
 	// The mean and the percentile of the worker's own past, or 0 if it has none; see updateExpected.
 	usual    atomic.Int64
 	usualP90 atomic.Int64
-	slowest  atomic.Int64 // the highest mean of that past
+	lasting  atomic.Int64 // the mean of a longer past; see recordPast
 
 	probation probation
 

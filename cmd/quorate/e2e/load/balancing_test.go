@@ -118,19 +118,23 @@ func TestSlowStartSurvivesReplicaRestart(t *testing.T) {
 func TestLaggingWorkerIsAvoidedAndShown(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
-	c.StartWorker("w1", "/shop")
-	var delay atomic.Int64
-	slow := e2ekit.NewWorker(t, localcluster.WorkerConfig{
-		Name: "w2", Contexts: []string{"/shop"}, Balancers: []string{c.Replicas[0].MCMP},
-		Arrived: func(*http.Request) func() { time.Sleep(time.Duration(delay.Load())); return func() {} },
-	})
-	slow.Register()
+	var isSlow atomic.Bool
+	for _, name := range []string{"w1", "w2"} {
+		work := func(*http.Request) func() {
+			time.Sleep(20 * time.Millisecond)
+			if name == "w2" && isSlow.Load() {
+				time.Sleep(500 * time.Millisecond)
+			}
+			return func() {}
+		}
+		e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop"}, Balancers: []string{c.Replicas[0].MCMP}, Arrived: work}).Register()
+	}
 	c.AwaitWorkersUp("w1", "w2")
 	load := loadgen.Start(t, loadgen.Config{Targets: []string{c.Replicas[0].Traffic}, Rate: 100, Visit: loadgen.Get("/shop/plain")})
-	load.WaitUntil("w2 to have a past", func(list loadgen.Records) bool { return len(list) > 200 })
-	delay.Store(int64(300 * time.Millisecond))
 	load.WaitUntil("w2 to lose its share", func(list loadgen.Records) bool {
-		return len(list) > 200 && list[len(list)-200:].ShareOf("w2") < 0.03
+		// A pause of the host can make w2 seem no slower than before, so it becomes slow again and again.
+		isSlow.Store(len(list)%1500 > 400)
+		return isSlow.Load() && list[len(list)-200:].ShareOf("w2") < 0.03
 	})
 	expectCLI(c, 0, "lags, and gets fewer new sessions for /shop", "workers")
 	expectCLI(c, 0, "the application responds much more slowly", "why", "http://localhost/shop/")

@@ -163,7 +163,7 @@ func TestHistoriesExplainARequest(t *testing.T) {
 		root := t.TempDir()
 		f.unpack(t, root)
 		output := e2ekit.Run(t, "replay", "why", "--dir", filepath.Join(root, "lb1"), "http://wiki.example/wiki/")
-		if !strings.Contains(output, "wiki-1") || strings.Contains(output, "were raised") != (f.schema < fsm.MinSchema) {
+		if !strings.Contains(output, "wiki-1") || strings.Contains(output, "routed as log schema") != (f.schema < fsm.MinSchema) {
 			t.Error(output)
 		}
 	})
