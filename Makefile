@@ -139,8 +139,13 @@ fuzz:           ## Run each fuzz target for FUZZTIME (10s); PACKAGES selects dir
 
 JEPSEN_LITE = go run ./jepsen-lite
 
+# An inconclusive run, as on an overloaded host, exits with 2 and is repeated. `go run` would hide that code.
 smoke: build    ## Run jepsen-lite fault injection for about four minutes
-	$(JEPSEN_LITE) smoke --program $(PROGRAM)
+	go build -o bin/jepsen-lite ./jepsen-lite
+	for attempt in 1 2 3; do \
+		bin/jepsen-lite smoke --program $(PROGRAM); status=$$?; \
+		[ $$status = 2 ] || break; \
+	done; exit $$status
 	$(RECORD)
 
 # The short form injects two of the faults that smoke omits.

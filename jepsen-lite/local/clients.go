@@ -168,7 +168,7 @@ func (l *localRunner) runClient(i int) {
 		if now := time.Now(); now.After(due) {
 			due = now
 		}
-		due = due.Add(clientCount * time.Second / requestRate)
+		due = due.Add(l.throttle.stretch(clientCount * time.Second / requestRate))
 		w, r := l.randomRequest(rng), hc.home
 		if hc.usesHTTP2 && l.features.Has(feature.HTTP2Workers) && rng.IntN(3) == 0 {
 			w = request{requestKind{method: http.MethodPost, page: "/echo", isCall: true}, siteOf(feature.Worker{App: feature.Orders})}

@@ -25,8 +25,9 @@ func (l *localRunner) runDeployer(ctx context.Context, i int, s *deployerServer)
 	if !d.Register(ctx, "127.0.0.1", s.Address.Port) {
 		return
 	}
-	began := time.Now()
-	for n := 0; l.workload.AwaitDue(began, n*deployers+i, messageRate) && d.Deploy(ctx); n++ {
+	due := time.Now().Add(time.Duration(i) * time.Second / messageRate)
+	for l.workload.AwaitDue(due, 0, 1) && d.Deploy(ctx) {
+		due = due.Add(l.throttle.stretch(deployers * time.Second / messageRate))
 		s.app.Store(d.App())
 	}
 }

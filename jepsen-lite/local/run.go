@@ -46,6 +46,7 @@ type Config struct {
 // localRunner holds the state of one run.
 type localRunner struct {
 	Config
+	throttle throttle
 	network  *localcluster.Network
 	cluster  *localcluster.Cluster
 	replicas []*localcluster.Replica // the initial replicas; faults can add others to the cluster
@@ -238,6 +239,7 @@ func (l *localRunner) killWorkers() {
 
 // startWorkload starts the deployers, the clients, the operator and the observer.
 func (l *localRunner) startWorkload(ctx context.Context) {
+	l.workload.Go(l.runThrottle)
 	for i, s := range l.deployerServers {
 		l.workload.Go(func() { l.runDeployer(ctx, i, s) })
 	}
