@@ -611,3 +611,26 @@ func TestAvoidingLagDoesNotAllocate(t *testing.T) {
 		}
 	})
 }
+
+// Only if fewer than 1% of the requests reach the slow worker is the 99th percentile that of the others.
+func TestProbationIsOverSoonAfterAWorkerBecomesSlow(t *testing.T) {
+	for _, workers := range []int{2, 4} {
+		var shares []float64
+		for seed := range uint64(40) {
+			s := newSimulation(newFixture(), seed)
+			for n := 1; n <= workers; n++ {
+				s.start(t, n, "localhost", 100, "/shop")
+			}
+			s.run(80, 20*time.Second)
+			s.slowDown(10, 1)
+			s.run(80, 4*time.Second)
+			s.run(80, 40*time.Second)
+			shares = append(shares, s.share(1))
+		}
+		slices.Sort(shares)
+		t.Logf("one of %d workers receives %.2f%% to %.2f%%, usually %.2f%%", workers, shares[0], shares[39], shares[20])
+		if shares[20] > 0.9 || (workers == 4 && shares[39] > 1) {
+			t.Error("want less than 1%")
+		}
+	}
+}

@@ -27,7 +27,10 @@ type probation struct {
 }
 
 const (
-	firstRound        = 48
+	// A probation begins before the worker has lost much of its share, so that it is over soon.
+	lateBeforeProbation = 4
+
+	firstRound        = 56
 	roundGrowth       = 4
 	minImprovement    = 0.05 // in the share of fast responses
 	probationInterval = int64(10 * time.Minute)
@@ -82,6 +85,9 @@ func (p *probation) noteResponse(isFast, needsRound bool) {
 	case left > 0 || !hasImproved:
 	case needsRound:
 		p.beginRound(roundGrowth*p.size, share)
+	case isFirst: // the worker has only paused, so this probation has cost nothing
+		p.size = 0
+		p.began = 0
 	default:
 		p.size = 0 // the worker has recovered
 	}

@@ -86,6 +86,8 @@ func TestProbationContinuesOnlyWhileTheWorkerImproves(t *testing.T) {
 	want("after the interval", p.playRound(1, 1, false), firstRound)
 	p.noteResponse(true, true)
 	want("after a recovery", p.playRound(0, 1, true), 0)
+	p.begin(3*probationInterval + 2)
+	want("after a mere pause", p.playRound(0, 1, true), firstRound)
 }
 
 func TestFastErrorsEarnNoRound(t *testing.T) {

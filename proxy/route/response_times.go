@@ -15,10 +15,11 @@ import (
 // Times are in Unix ns, and come from the clock readings that the proxy takes anyway. Concurrent
 // updates can overwrite each other, which only loses a sample.
 type responseTimes struct {
-	samples atomic.Int32 // stops at minSamples
-	strikes atomic.Int32 // rises with late responses, and falls with prompt ones
-	mean    atomic.Int64 // without the responses that count as strikes
-	p90     atomic.Int64
+	samples    atomic.Int32 // stops at minSamples
+	strikes    atomic.Int32 // rises with late responses, and falls with prompt ones
+	lateInARow atomic.Int32
+	mean       atomic.Int64 // without the responses that count as strikes
+	p90        atomic.Int64
 
 	// The mean and the percentile of the worker's own past, or 0 if it has none; see updateExpected.
 	usual    atomic.Int64
@@ -80,7 +81,8 @@ func (r *responseTimes) noteResponse(sent, took int64, status int) {
 		r.waitingSince.CompareAndSwap(since, sent+took)
 	}
 	r.add(sent, took, status)
-	if r.hasLostMostTurns() && status < http.StatusInternalServerError {
+	isDue := r.lateInARow.Load() >= lateBeforeProbation || r.hasLostMostTurns()
+	if isDue && status < http.StatusInternalServerError {
 		r.probation.begin(sent + took)
 	}
 }
@@ -102,6 +104,11 @@ func (r *responseTimes) add(sent, took int64, status int) {
 	isError := status >= http.StatusBadRequest
 	limit := r.lateAfter.Load()
 	isLate := limit > 0 && took > limit
+	if isLate {
+		r.lateInARow.Add(1)
+	} else if r.lateInARow.Load() != 0 {
+		r.lateInARow.Store(0)
+	}
 	if !isLate && status < http.StatusInternalServerError {
 		r.removeStrike() // most responses without a session can be 401, and this returns only the worker's own share
 	}
