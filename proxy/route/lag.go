@@ -34,10 +34,10 @@ const (
 	lastingRiseWindow = 64
 	lastingFallWindow = 16384
 
-	// Beyond freeStrikes, each strikesPerHalving halve the worker's share, down to a 64th.
+	// Beyond freeStrikes, each strikesPerHalving halve the worker's share, down to a 128th.
 	freeStrikes       = 8
 	strikesPerHalving = 2
-	maxHalvings       = 6
+	maxHalvings       = 7
 	maxStrikes        = freeStrikes + (maxHalvings+1)*strikesPerHalving - 1
 
 	// A worker keeps a turn after these times without a request. Only a response can show that it has

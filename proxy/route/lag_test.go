@@ -621,10 +621,10 @@ func TestProbationIsOverSoonAfterAWorkerBecomesSlow(t *testing.T) {
 			for n := 1; n <= workers; n++ {
 				s.start(t, n, "localhost", 100, "/shop")
 			}
-			s.run(80, 20*time.Second)
+			s.run(70, 20*time.Second)
 			s.slowDown(10, 1)
-			s.run(80, 4*time.Second)
-			s.run(80, 40*time.Second)
+			s.run(70, 4*time.Second)
+			s.run(70, 40*time.Second)
 			shares = append(shares, s.share(1))
 		}
 		slices.Sort(shares)

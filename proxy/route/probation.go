@@ -23,6 +23,7 @@ type probation struct {
 	pause     int64      // from then until the next probation
 	size      int32      // of the round
 	fast      int32      // the fast responses that count
+	isFirst   bool       // the first round is running, or has had no fast response
 	lastShare float64    // of fast responses in the previous round
 }
 
@@ -30,10 +31,12 @@ const (
 	// A probation begins before the worker has lost much of its share, so that it is over soon.
 	lateBeforeProbation = 4
 
-	firstRound        = 56
-	roundGrowth       = 4
-	minImprovement    = 0.05 // in the share of fast responses
-	probationInterval = int64(10 * time.Minute)
+	firstRound = 32
+	// A worker that used to respond within minStall has probably served from a cache, so it gets a longer first round.
+	firstRoundWithCache = 96
+	roundGrowth         = 4
+	minImprovement      = 0.05 // in the share of fast responses
+	probationInterval   = int64(10 * time.Minute)
 )
 
 func (p *probation) hasTurns() bool { return p.turns.Load() > 0 }
@@ -47,7 +50,7 @@ func (p *probation) noteRequest() {
 }
 
 // begin starts a probation, unless the worker has recently had one.
-func (p *probation) begin(now int64) {
+func (p *probation) begin(now int64, size int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch elapsed := now - p.began; {
@@ -59,14 +62,15 @@ func (p *probation) begin(now int64) {
 		p.pause = probationInterval
 	}
 	p.began = now
-	p.beginRound(firstRound, 0)
+	p.beginRound(size, 0)
+	p.isFirst = true
 }
 
 // noteResponse records a response, and begins the next round if the worker has earned it and still needs it.
 func (p *probation) noteResponse(isFast, needsRound bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	isFirst := p.size == firstRound
+	isFirst := p.isFirst
 	if !isFirst && !p.awaitsResponses() {
 		return
 	}
@@ -86,15 +90,14 @@ func (p *probation) noteResponse(isFast, needsRound bool) {
 	case needsRound:
 		p.beginRound(roundGrowth*p.size, share)
 	case isFirst: // the worker has only paused, so this probation has cost nothing
-		p.size = 0
+		p.isFirst = false
 		p.began = 0
-	default:
-		p.size = 0 // the worker has recovered
 	}
 }
 
 func (p *probation) beginRound(size int32, lastShare float64) {
 	p.size = size
+	p.isFirst = false
 	p.lastShare = lastShare
 	p.fast = 0
 	p.awaited.Store(size)

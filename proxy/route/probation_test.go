@@ -71,7 +71,7 @@ func TestProbationContinuesOnlyWhileTheWorkerImproves(t *testing.T) {
 			t.Errorf("%s, the round has %d turns, want %d", when, got, turns)
 		}
 	}
-	p.begin(2 * probationInterval)
+	p.begin(2*probationInterval, firstRound)
 	want("at first", p.playRound(0, 1, true), firstRound)
 	want("without a fast response", p.playRound(0, 1, true), 0)
 	p.noteResponse(true, true)
@@ -80,13 +80,13 @@ func TestProbationContinuesOnlyWhileTheWorkerImproves(t *testing.T) {
 	p.noteResponse(true, true)
 	want("after a fast beginning and a slight improvement", p.playRound(0, 1, true), 0)
 
-	p.begin(3 * probationInterval)
+	p.begin(3*probationInterval, firstRound)
 	want("within the interval", p.playRound(0, 1, true), 0)
-	p.begin(3*probationInterval + 1)
+	p.begin(3*probationInterval+1, firstRound)
 	want("after the interval", p.playRound(1, 1, false), firstRound)
 	p.noteResponse(true, true)
 	want("after a recovery", p.playRound(0, 1, true), 0)
-	p.begin(3*probationInterval + 2)
+	p.begin(3*probationInterval+2, firstRound)
 	want("after a mere pause", p.playRound(0, 1, true), firstRound)
 }
 
@@ -94,7 +94,7 @@ func TestFastErrorsEarnNoRound(t *testing.T) {
 	for status, want := range map[int]bool{http.StatusOK: true, http.StatusInternalServerError: false} {
 		var r responseTimes
 		r.stalledAfter.Store(int64(time.Second))
-		r.probation.begin(2 * probationInterval)
+		r.probation.begin(2*probationInterval, firstRound)
 		for range firstRound {
 			r.strikes.Store(maxStrikes)
 			r.noteRequest(1)

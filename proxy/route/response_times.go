@@ -83,8 +83,15 @@ func (r *responseTimes) noteResponse(sent, took int64, status int) {
 	r.add(sent, took, status)
 	isDue := r.lateInARow.Load() >= lateBeforeProbation || r.hasLostMostTurns()
 	if isDue && status < http.StatusInternalServerError {
-		r.probation.begin(sent + took)
+		r.probation.begin(sent+took, r.firstRoundSize())
 	}
+}
+
+func (r *responseTimes) firstRoundSize() int32 {
+	if r.expected.Load() < minStall {
+		return firstRoundWithCache
+	}
+	return firstRound
 }
 
 // noteNoResponse records a request that has failed, or whose client has left.
