@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -221,6 +222,26 @@ func TestSenderAnnouncesUntilShutdown(t *testing.T) {
 			t.Errorf("%s: %d sent, %d failed, %d heard", c.group, s.Sent(), s.Failed(), n)
 		}
 	}
+}
+
+// A worker that starts at any time must hear a replica within one interval.
+func TestSenderAnnouncesAtOnceAndInEachInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 10 * time.Second
+		s, err := New(Config{Group: netip.MustParseAddrPort("239.255.77.12:23364"), Interval: interval, Interfaces: []string{"lo"},
+			Address: "127.0.0.1:6666", Protocol: "http", Host: "lb1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go s.Run(t.Context())
+		for passed := range uint64(4) {
+			synctest.Wait()
+			if sent := s.Sent(); sent != passed+1 {
+				t.Errorf("after %d intervals: %d announcements, want %d", passed, sent, passed+1)
+			}
+			time.Sleep(interval)
+		}
+	})
 }
 
 // A send error is logged once and retried with backoff. Recovery is also logged.

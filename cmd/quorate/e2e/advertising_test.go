@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/mcmp/advertise"
@@ -18,15 +17,15 @@ import (
 )
 
 // A worker with no configured proxy discovers the replicas through their advertisements and
-// registers with all of them. A worker with a different security key discovers none.
+// registers with all of them in one status period. A worker with a different security key discovers
+// none.
 func TestWorkerDiscoversReplicasByAdvertisement(t *testing.T) {
 	t.Parallel()
-	const interval, period = time.Second, time.Second
 	// Use a random multicast group, so that concurrent test runs on this host do not interfere.
 	group := netip.AddrPortFrom(netip.AddrFrom4([4]byte{239, 255, byte(rand.IntN(256)), byte(rand.IntN(256))}), 23364)
 	key := filepath.Join(t.TempDir(), "key")
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"mcmp.advertise.enabled=true", "mcmp.advertise.group=" + group.Addr().String(),
-		"mcmp.advertise.interval=" + interval.String(), "mcmp.advertise.security_key_file=" + key}})
+		"mcmp.advertise.interval=1s", "mcmp.advertise.security_key_file=" + key}})
 	c.WriteFile(key, "s3cret\n")
 	c.StartAll()
 
@@ -35,7 +34,6 @@ func TestWorkerDiscoversReplicasByAdvertisement(t *testing.T) {
 	right, wrong, without := advertise.NewFinder([]byte("s3cret"), true), advertise.NewFinder([]byte("other"), true), advertise.NewFinder(nil, false)
 	var found []string
 	heard := 0
-	began := time.Now()
 	err := advertise.Listen(ctx, group, "lo", func(datagram []byte) bool {
 		heard++
 		for _, f := range []*advertise.Finder{wrong, without} {
@@ -63,14 +61,9 @@ func TestWorkerDiscoversReplicasByAdvertisement(t *testing.T) {
 	if t.Failed() || len(found) == 0 {
 		t.Fatalf("%d datagrams, %q found, %v", heard, found, err)
 	}
-	w := e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: "w1", Balancers: found, Contexts: []string{"/shop"}, Period: period})
-	w.Register()
-	c.AwaitWorkersUp("w1")
-	took := time.Since(began)
-	limit := e2ekit.Scale(interval + period)
-	t.Logf("figure: first worker by advertising alone: three replicas heard and registered with after %s (interval %s, period %s); %d datagrams with a wrong key: none",
-		took.Round(time.Millisecond), interval, period, heard)
-	if took > limit {
-		t.Errorf("registered after %s, want at most an interval and a period, %s", took, limit)
+	w := e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: "w1", Balancers: found, Contexts: []string{"/shop"}})
+	if err := w.Cycle(ctx); err != nil {
+		t.Fatal(err)
 	}
+	c.AwaitWorkersUp("w1")
 }
