@@ -215,7 +215,7 @@ check-shared-faults: ## Run the scorecard's failures of DNS, databases, storage 
 check-shared-faults: EVENTS = $(or $(FAULTS),^(dns|database|threads|storage|link)- ^one-(killed|failing|paused) new-address)
 scorecard check-shared-faults: build
 	.ci/install scorecard
-	QUORATE_EVENTS='$(EVENTS)' QUORATE_CANDIDATE='$(CANDIDATE)' QUORATE_RELEASES='$(RELEASES)' \
+	QUORATE_EVENTS='$(EVENTS)' QUORATE_CANDIDATE='$(CANDIDATE)' QUORATE_RELEASES='$(RELEASES)' QUORATE_AT_ONCE='$(AT_ONCE)' \
 		$(CHECK) -timeout 90m $(E2E)/scorecard $(if $(PUBLISH),-rewrite)
 	$(RECORD)
 
