@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/restartgate"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -439,6 +440,28 @@ func TestEachLossOfAWorkerStartsANewWait(t *testing.T) {
 	worker.Suspect(syscall.ECONNREFUSED)
 	if r.explainWait("/") == "" {
 		t.Error("no request would wait after the second loss")
+	}
+}
+
+func TestEndOfASignOfLifeDoesNotShortenTheWait(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, func(c *Config) { c.DefaultWait = time.Second; checkOnDemand(c) })
+	r.raiseSchema()
+	w := startWorker(t, respondWithName("w1"))
+	r.register("w1", w)
+	n := r.Table().Node("w1")
+	r.HealthOf(n).RecordStatus(restartgate.Status{Cadence: restartgate.Periodic})
+	w.kill()
+	r.HealthOf(n).Suspect(syscall.ECONNREFUSED)
+	testenv.Eventually(t, "the end of the wait after the loss", func() bool { return r.explainWait("/") == "" })
+
+	n.SilentSince.Store(new(time.Now())) // as if a Tomcat had opened its port
+	sent := time.Now()
+	c := r.sendAndAwaitWaiting("POST /")
+	n.SilentSince.Store(nil)
+	c.read("POST").want(t, 503, "")
+	if took := time.Since(sent); took < time.Second {
+		t.Errorf("the request failed %s after the last sign", took)
 	}
 }
 
