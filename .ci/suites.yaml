@@ -95,6 +95,7 @@ changes:
       - internal/connectivity
       - internal/dnscache
       - internal/eligibility
+      - internal/management
       - internal/restartgate
     suites: [test-e2e, smoke, scorecard]
   - subject: Health checks or AJP

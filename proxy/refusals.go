@@ -99,6 +99,8 @@ func refuseByDecision(x *exchange, d *route.Decision) *local.Response {
 		r.Message, r.Reason = msgNoContext, local.NoContext
 	case route.Rejected, route.NotAllowed, route.NoCertificate:
 		x.reportRestriction(restrictRule, d.Rule())
+	case route.ManagementPage:
+		x.reportRestriction(restrictManagement, d.ClosedPath())
 	case route.Redirected:
 		r.Headers = append(r.Headers, "Location: "+d.Location)
 	case route.ToHTTPS:

@@ -39,6 +39,7 @@ const (
 	restrictBodyBytes
 	restrictRuleBodyBytes
 	restrictRule
+	restrictManagement
 	restrictConnections
 	restrictClientConnections
 	restrictRate
@@ -78,6 +79,7 @@ var restrictions = [restrictionCount]struct{ setting, effect string }{
 	restrictBodyBytes:          {"traffic.limits.body_bytes", "the request is refused because its body is too large"},
 	restrictRuleBodyBytes:      {"shared.rules[].body_bytes", "the request is refused because its body is too large"},
 	restrictRule:               {"shared.rules", "the request is refused by a rule"},
+	restrictManagement:         {"shared.rules[].allow_clients", "the request is refused because it is for a page of the server itself; to open it, add a rule with this path_prefix and this setting"},
 	restrictConnections:        {"traffic.limits.connections", "the connection is refused because too many are open"},
 	restrictClientConnections:  {"traffic.limits.connections_per_client", "the connection is refused because its client has too many open"},
 	restrictRate:               {"shared.rules[].rate_limit", "the request is refused because its client has sent too many"},

@@ -71,9 +71,9 @@ func checkNewName(t *testing.T, classes, protocol string) {
 	await(blog, blog+"/")
 }
 
-// destinationOf returns the virtual host and the context that serve /manager/html, or else the status.
+// destinationOf returns the virtual host and the context that serve /manager/page, or else the status.
 func destinationOf(t *testing.T, address, host string) string {
-	request, err := http.NewRequest(http.MethodGet, "http://"+address+"/manager/html", nil)
+	request, err := http.NewRequest(http.MethodGet, "http://"+address+"/manager/page", nil)
 	appserver.Must(t, err)
 	request.Host, request.Close = host, true
 	response, err := new(http.Transport).RoundTrip(request)

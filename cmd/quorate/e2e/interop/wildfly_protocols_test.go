@@ -29,13 +29,21 @@ func TestCheckWildFlyProtocols(t *testing.T) {
 	t.Parallel() // safe in parallel: mostly idle, and measures no timings
 	const user, password = "client", "change-me-1"
 	httpPort := appserver.FreePort(t)
-	global := []string{"traffic.path.encoded_slash=keep", "upstream.upgrade.protocols=websocket,jboss-remoting,activemq-remoting"}
+	opened := []string{"shared.rules[0].path_prefix=/wildfly-services", "shared.rules[0].allow_clients=127.0.0.1"}
+	global := append([]string{"traffic.path.encoded_slash=keep", "upstream.upgrade.protocols=websocket,jboss-remoting,activemq-remoting"}, opened...)
 	cases := []struct {
 		name, connector string
 		set             []string
 		refusals        map[string]refusal // by operation
 	}{
 		{"defaults", "http", nil, map[string]refusal{
+			"EJB over HTTP":      {"shared.rules[].allow_clients", "/wildfly-services"},
+			"JNDI over HTTP":     {"traffic.path.encoded_slash", ""},
+			"EJB over Remoting":  {"upstream.upgrade.protocols", "jboss-remoting"},
+			"JNDI over Remoting": {"upstream.upgrade.protocols", "jboss-remoting"},
+			"JMS":                {"upstream.upgrade.protocols", "activemq-remoting"},
+		}},
+		{"opened", "http", opened, map[string]refusal{
 			"JNDI over HTTP":     {"traffic.path.encoded_slash", ""},
 			"EJB over Remoting":  {"upstream.upgrade.protocols", "jboss-remoting"},
 			"JNDI over Remoting": {"upstream.upgrade.protocols", "jboss-remoting"},

@@ -172,6 +172,7 @@ func (b *Builder) Result() (*Result, error) {
 	b.dropInvalidItems("workers")
 	b.dropInvalidItems("applications")
 	b.dropInvalidItems("rules")
+	b.reportManagementPages()
 	redactValue := b.newRedactor()
 	redactMessage := b.newRedactor(messageWords...)
 	for i := range b.Items {

@@ -63,9 +63,8 @@ func (b *Builder) InvalidItems(list string, items []*yaml.Node) map[int]bool {
 
 // restrictsAccess reports whether a rule denies any request.
 func restrictsAccess(item *yaml.Node) bool {
-	has := func(key, value string) bool { n := Child(item, key); return n != nil && n.Value == value }
-	needsCredentials := has("client_certificate", "required") || Child(item, "auth") != nil
-	if has("action", "reject") || needsCredentials {
+	needsCredentials := valueOf(item, "client_certificate") == "required" || Child(item, "auth") != nil
+	if valueOf(item, "action") == "reject" || needsCredentials {
 		return true
 	}
 	allow := Child(item, "allow_clients")

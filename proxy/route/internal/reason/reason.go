@@ -44,6 +44,8 @@ const (
 	BackslashAmbiguous // %5C, if a slash in its place would change the matching rules or context; results in status 400
 
 	Responded // a rule sends a fixed response
+
+	ManagementPage // the page belongs to the server itself, and no rule says who can use it
 )
 
 var reasons = [...]string{
@@ -69,6 +71,8 @@ var reasons = [...]string{
 	BackslashAmbiguous: "encoded backslash changes the matching rules or application",
 
 	Responded: "fixed response",
+
+	ManagementPage: "closed page of the server itself",
 }
 
 // ruleReasons holds the text of each Reason that a rule causes. %s stands for the rule.
