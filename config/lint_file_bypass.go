@@ -112,6 +112,9 @@ func (c *fileBypassCheck) findHost(r, server *scope, file string, restriction *s
 func decidingRules(matching []*scope) (server, restriction *scope) {
 	var first Rule // the first value of each access key
 	for _, s := range matching {
+		if s.rejects() {
+			first.Action = cmp.Or(first.Action, "reject")
+		}
 		first.Action = cmp.Or(first.Action, s.Action)
 		first.Auth = cmp.Or(first.Auth, s.Auth)
 		first.ClientCertificate = cmp.Or(first.ClientCertificate, s.ClientCertificate)
@@ -121,7 +124,7 @@ func decidingRules(matching []*scope) (server, restriction *scope) {
 		if restriction == nil && first.restrictsAccess() {
 			restriction = s
 		}
-		if server == nil && s.Action != "" && s.Action != "reject" {
+		if server == nil && s.Action != "" && !s.rejects() {
 			server = s
 		}
 	}

@@ -159,7 +159,7 @@ func (r *Rule) hasWiderPaths(s *scope) bool {
 func (r *Rule) admitsMore(other *Rule, key string) bool {
 	switch key {
 	case "action":
-		return other.Action == "reject" && !r.respondsLocally() && r.Action != "respond"
+		return other.rejects() && !r.respondsLocally() && r.Action != "respond"
 	case "allow_clients":
 		return r.admitsMoreClients(other)
 	case "client_certificate":

@@ -49,7 +49,14 @@ func (l *loader) warnOfLoggedRefusals(path string, r *Rule) {
 func (r *Rule) restrictsAccess() bool {
 	limitsNetworks := len(r.AllowClients) > 0 && r.AllowClients[0] != "all"
 	needsCredentials := r.ClientCertificate == "required" || r.requiresLogin()
-	return r.Action == "reject" || limitsNetworks || needsCredentials
+	return r.rejects() || limitsNetworks || needsCredentials
+}
+
+// rejects reports whether the rule's action is access control. A fixed error response is, unless it is
+// for whole hosts.
+func (r *Rule) rejects() bool {
+	selectsRequests := r.selectsPaths() || len(r.When)+len(r.Clients)+len(r.Methods) > 0
+	return r.Action == "reject" || (r.Action == "respond" && r.Status >= 400 && selectsRequests)
 }
 
 // warnOfUnprotectedParents warns about rules that restrict everything below a path, but not the

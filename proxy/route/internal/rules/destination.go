@@ -37,7 +37,7 @@ func (r *Rule) restrictsBalancers() bool {
 // rejectsBalancer reports whether r rejects the requests of some balancers. If onlyNamed is set, a negated
 // condition does not count.
 func (r *Rule) rejectsBalancer(onlyNamed bool) bool {
-	return r.Action == "reject" && slices.ContainsFunc(r.conditions, func(c condition) bool { return c.namesBalancer() && !(onlyNamed && c.Not) })
+	return r.Rejects() && slices.ContainsFunc(r.conditions, func(c condition) bool { return c.namesBalancer() && !(onlyNamed && c.Not) })
 }
 
 // NeedsDestinations reports whether the caller of Match must continue with GuardDestinations.
@@ -92,7 +92,7 @@ func (m *Matched) MayReach(balancer string) bool {
 // selects a balancer is no exception to a later rejection of that balancer, but still is one to all other
 // rejections. isSelected is set if such a rule precedes r.
 func (r *Rule) actsOnDestination(isSelected bool) bool {
-	if r.Action == "reject" {
+	if r.Rejects() {
 		return r.rejectsBalancer(isSelected)
 	}
 	return r.BalancerName == ""

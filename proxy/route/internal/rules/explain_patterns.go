@@ -75,7 +75,7 @@ func (tr *trace) addRewrite(forwarded *urlpath.Path, m *Matched) {
 	for _, g := range m.guards {
 		var does []string
 		for k := range ruleKeys {
-			if g.keys&(1<<k) != 0 && (ruleKey(k) != keyAction || g.rule.Action == "reject") {
+			if g.keys&(1<<k) != 0 && (ruleKey(k) != keyAction || g.rule.Rejects()) {
 				does = append(does, ruleKeys[k].describe(g.rule.masked(tr.disclosure)))
 			}
 		}

@@ -50,7 +50,7 @@ func (r *Rule) BlockingKey() (key string, stranger netip.Addr) {
 	}
 	coversWholeHost := len(r.ClientNetworks) == 0 && r.Path == "" && strings.Trim(r.commonPrefix(), "/") == ""
 	switch {
-	case r.Action == "reject" && !coversWholeHost:
+	case r.Rejects() && !coversWholeHost:
 		return "action", addresses[0]
 	case r.keys&(1<<keyAllowClients) != 0:
 		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return !containsAddr(r.allowed, a) }); i >= 0 {

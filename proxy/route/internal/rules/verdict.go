@@ -29,7 +29,7 @@ func (m *Matched) Judge(client netip.Addr, isHTTPS, hasCertificate bool) Verdict
 		return https.verdict(reason.ToHTTPS, http.StatusPermanentRedirect)
 	}
 	for r := range m.accessRules(keyAction) {
-		if r.Action == "reject" {
+		if r != m.ruleForKey[keyAction] && r.Rejects() { // the request's own fixed response follows the other checks
 			return r.rejection()
 		}
 	}
