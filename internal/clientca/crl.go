@@ -3,7 +3,6 @@ package clientca
 import (
 	"bytes"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/asn1"
 	"fmt"
 	"sync"
@@ -36,9 +35,12 @@ func parseCRL(file string, der []byte) (*CRL, error) {
 		return nil, &certfile.PEMError{File: file, Problem: "contains an invalid certificate revocation list (CRL)", Advice: "check that the file is complete"}
 	}
 	tbs := &list.TBSCertList
-	var issuer pkix.Name
-	issuer.FillFromRDNSequence(&tbs.Issuer)
-	l := &CRL{File: file, Issuer: issuer.String(), NextUpdate: tbs.NextUpdate, thisUpdate: tbs.ThisUpdate,
+	var start struct {
+		Version           int `asn1:"optional"`
+		Signature, Issuer asn1.RawValue
+	}
+	asn1.Unmarshal(tbs.Raw, &start) // cannot fail, because it has just been parsed
+	l := &CRL{File: file, Issuer: certfile.FormatName(start.Issuer.FullBytes), NextUpdate: tbs.NextUpdate, thisUpdate: tbs.ThisUpdate,
 		serials: make(map[string]struct{}, len(tbs.RevokedCertificates))}
 	//lint:ignore SA1019 See above.
 	l.verify = func(ca *x509.Certificate) error { return ca.CheckCRLSignature(list) }
@@ -98,7 +100,7 @@ func (l *CRL) isSignedBy(ca *x509.Certificate) bool {
 // findSigner verifies the signature if the list's issuer has the name of one of the CAs.
 func (l *CRL) findSigner(cas []*x509.Certificate) (err error) {
 	for _, ca := range cas {
-		if ca.Subject.String() != l.Issuer {
+		if certfile.FormatName(ca.RawSubject) != l.Issuer {
 			continue
 		}
 		if l.isSignedBy(ca) {
@@ -128,7 +130,7 @@ func (l *CRL) isSupersededBy(other *CRL) bool {
 // A revocation therefore counts in any list, but only the lists of the CA's later keys vouch for a
 // certificate, and only if the key that issued it has none.
 func (t *Trust) checkRevocation(cert, issuer *x509.Certificate, now time.Time) error {
-	lists := t.byIssuer[issuer.Subject.String()]
+	lists := t.byIssuer[certfile.FormatName(issuer.RawSubject)]
 	if len(lists) == 0 {
 		return nil
 	}

@@ -1,61 +1,6 @@
 package forwarded
 
-import (
-	"crypto/x509/pkix"
-	"encoding/asn1"
-	"fmt"
-	"slices"
-	"strings"
-)
+import "github.com/quorate/quorate/internal/certfile"
 
-// attributeNames has the names that OpenSSL gives to the usual attribute types.
-var attributeNames = map[string]string{
-	"2.5.4.3": "CN", "2.5.4.4": "SN", "2.5.4.5": "serialNumber", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST",
-	"2.5.4.9": "street", "2.5.4.10": "O", "2.5.4.11": "OU", "2.5.4.12": "title", "2.5.4.17": "postalCode", "2.5.4.42": "GN",
-	"2.5.4.97":                   "organizationIdentifier",
-	"0.9.2342.19200300.100.1.1":  "UID",
-	"0.9.2342.19200300.100.1.25": "DC",
-	"1.2.840.113549.1.9.1":       "emailAddress",
-}
-
-// Subject returns the subject of the client certificate in the syntax of RFC 4514, as nginx writes it, or "" if
-// there is none. It consists of printable ASCII characters. pkix.Name.String is no substitute, because it
-// reorders attributes and keeps line breaks.
-func (d *TLS) Subject() string {
-	var names pkix.RDNSequence
-	if _, err := asn1.Unmarshal(d.rawSubject, &names); err != nil {
-		return ""
-	}
-	var parts []string
-	for _, name := range slices.Backward(names) {
-		var attributes []string
-		for _, a := range slices.Backward(name) {
-			attributes = append(attributes, formatAttribute(a))
-		}
-		parts = append(parts, strings.Join(attributes, "+"))
-	}
-	return strings.Join(parts, ",")
-}
-
-func formatAttribute(a pkix.AttributeTypeAndValue) string {
-	name, isKnown := attributeNames[a.Type.String()]
-	value, isText := a.Value.(string)
-	if !isKnown || !isText {
-		encoded, _ := asn1.Marshal(a.Value) // crypto/x509 accepts only strings, which cannot fail
-		return fmt.Sprintf("%s=#%X", a.Type, encoded)
-	}
-	b := []byte(name + "=")
-	for i, c := range []byte(value) {
-		isSpecialAtStart := i == 0 && (c == ' ' || c == '#')
-		isSpecialAtEnd := i == len(value)-1 && c == ' '
-		switch {
-		case c < ' ' || c > '~' || isSpecialAtEnd: // the receiver of a header would trim a final space
-			b = fmt.Appendf(b, `\%02X`, c)
-		case isSpecialAtStart || strings.IndexByte(`,+"\<>;`, c) >= 0:
-			b = append(b, '\\', c)
-		default:
-			b = append(b, c)
-		}
-	}
-	return string(b)
-}
+// Subject returns the subject of the client certificate in the syntax of RFC 4514, or "" if there is none.
+func (d *TLS) Subject() string { return certfile.FormatName(d.rawSubject) }

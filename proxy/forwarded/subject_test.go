@@ -7,7 +7,8 @@ import (
 )
 
 func TestSubjectIsOneUnambiguousLine(t *testing.T) {
-	attribute := func(value string, id ...int) pkix.AttributeTypeAndValue {
+	const universalString = 28
+	attribute := func(value any, id ...int) pkix.AttributeTypeAndValue {
 		return pkix.AttributeTypeAndValue{Type: id, Value: value}
 	}
 	common := func(value string) []pkix.AttributeTypeAndValue {
@@ -19,6 +20,8 @@ func TestSubjectIsOneUnambiguousLine(t *testing.T) {
 		`CN=eve\,O=Shop`:              {common("eve,O=Shop")},
 		`CN=a\0D\0AX-Admin: 1`:        {common("a\r\nX-Admin: 1")},
 		`CN=\#\"\<\C3\A9\>\\\+\;a\20`: {common(`#"<é>\+;a `)},
+		"2.5.4.3=#1C0400000061":       {{attribute(asn1.RawValue{Tag: universalString, Bytes: []byte{0, 0, 0, 'a'}}, 2, 5, 4, 3)}},
+		"CN=a":                        {{attribute(asn1.RawValue{Tag: asn1.TagBMPString, Bytes: []byte{0, 'a'}}, 2, 5, 4, 3)}},
 		"1.2.3=#130161":               {{attribute("a", 1, 2, 3)}},
 	} {
 		raw, err := asn1.Marshal(subject)
