@@ -15,7 +15,6 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/restartgate"
-	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/test/statetest"
@@ -63,7 +62,7 @@ func newRestarted(t *testing.T, scheme, address string, app fsm.Application, oth
 
 // identify reports whether the worker is in service after a call of Identify.
 func (r *restarted) identify() bool {
-	r.Identify(r.shop, "shop.example", "secret")
+	r.Identify(r.shop, "shop.example", "")
 	r.checker.Wait()
 	return !r.node.Suspect()
 }
@@ -98,7 +97,7 @@ func (s *site) serve(t *testing.T, scheme, protocol string) string {
 	if scheme == "ajp" {
 		return listen(t, func(conn net.Conn) {
 			q, err := ajptest.ReadRequest(bufio.NewReader(conn))
-			if err == nil && q.Attributes[ajp.AttrSecret] == "secret" && q.Header("Host") == "shop.example" {
+			if err == nil && q.Header("Host") == "shop.example" {
 				io.WriteString(conn, ajptest.Head(302, "Set-Cookie", s.cookies["/shop/"]))
 			}
 		})
@@ -269,5 +268,16 @@ func TestRefusalDuringAnAttemptOutdatesItsProof(t *testing.T) {
 	close(respond)
 	if r.checker.Wait(); !r.node.Suspect() {
 		t.Error("the worker is in service")
+	}
+}
+
+func TestIdentificationNeverSendsTheAJPSecret(t *testing.T) {
+	for scheme, isAsked := range map[string]bool{"ajp": false, "http": true} {
+		r := newRestarted(t, scheme, siteWithCookie("JSESSIONID=a.w1").serve(t, scheme, ""), fsm.Application{})
+		r.Identify(r.shop, "shop.example", "secret")
+		r.checker.Wait()
+		if isIdentified := !r.node.Suspect(); isIdentified != isAsked {
+			t.Errorf("%s: identified: %t", scheme, isIdentified)
+		}
 	}
 }
