@@ -50,7 +50,10 @@ func (r *Rule) values() iter.Seq[ruleValue] {
 // checkRuleValues validates the variables and captures in the values of the rule at path.
 func (l *loader) checkRuleValues(path string, r *Rule, patterns ruletext.Patterns) {
 	for v := range r.values() {
-		_, err := patterns.ParseValue(v.text)
+		text, err := patterns.ParseValue(v.text)
+		if err == nil && strings.HasPrefix(v.section, "response_headers") && ruletext.IsLinkHeader(v.name) {
+			err = text.CheckLink()
+		}
 		if err == nil && v.carriesSubject() {
 			err = ruletext.CheckSubjectHeader(v.name)
 		}

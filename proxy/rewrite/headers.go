@@ -22,6 +22,7 @@ type Header struct {
 
 	edits     []*ruletext.HeaderEdit // changes to the existing lines
 	isPattern bool                   // Name is a ruletext.HeaderPattern
+	isLink    bool                   // see ruletext.IsLinkHeader
 }
 
 // Covers reports whether the changes are for the named header.
@@ -72,7 +73,7 @@ func compileChanges(c *fsm.HeaderChanges, patterns ruletext.Patterns, check func
 		}
 		at := all.find(name)
 		if at == nil {
-			at = &Header{Name: name}
+			at = &Header{Name: name, isLink: ruletext.IsLinkHeader(name)}
 			all = append(all, at)
 		}
 		at.Drop = at.Drop || how != ruletext.Add

@@ -54,7 +54,11 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byt
 			start := len(to)
 			to = append(append(to, h.Name...), ": "...)
 			value := len(to)
-			to = text.Append(to, v)
+			if h.isLink {
+				to = text.AppendLink(to, v)
+			} else {
+				to = text.Append(to, v)
+			}
 			fields = append(fields, http1.Field{ID: http1.NameOf(h.Name), Name: newSpan(start, value-2), Value: newSpan(value, len(to))})
 		}
 	}
