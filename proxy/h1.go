@@ -145,6 +145,7 @@ func (h *h1) WriteHeaders(r *http1.Response, b []byte, length int64, none bool) 
 	if length < 0 && !none && h.http10 {
 		x.client.closing = true // HTTP/1.0 has no chunked encoding, so closing the connection ends the body
 	}
+	x.response.dropCDNLifetimes(r, b)
 	out := http1.AppendStatusLine(x.out[:0], r, b)
 	out, dated := http1.AppendAnswerFields(out, r, b)
 	if !dated {

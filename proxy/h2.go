@@ -171,6 +171,7 @@ func (h *h2) WriteHeaders(r *http1.Response, b []byte, length int64, none bool) 
 // encodeHeaders encodes the response header block into exchange.out.
 func (h *h2) encodeHeaders(status int, r *http1.Response, b []byte, length int64) {
 	x := h.x
+	x.response.dropCDNLifetimes(r, b)
 	head, out := h.s.Head(x.out[:0], status)
 	out, dated := http2.AppendFields(out, r, b)
 	if !dated {
