@@ -31,3 +31,43 @@ func TestResponseWithOwnCookieHasNoLifetimeForACDN(t *testing.T) {
 	}
 	_, _ = secure, client
 }
+
+func TestDoubtAboutTheAddressNeverHelpsAClient(t *testing.T) {
+	r := startRules(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} },
+		fsm.Rule{PathPrefix: "/office", AllowClients: []string{"10.0.0.0/8"}},
+		fsm.Rule{PathPrefix: "/exception", Clients: []string{"10.0.0.0/8"}, Action: "route"},
+		fsm.Rule{PathPrefix: "/exception", Action: "reject", Status: 403},
+		fsm.Rule{PathPrefix: "/blocklist", Clients: []string{"203.0.113.0/24"}, Action: "reject", Status: 403})
+	const office, blocked, other = "10.0.0.1", "203.0.113.7", "198.51.100.1"
+	for _, c := range []struct {
+		forwarded, forwardedFor string
+		isInOffice, isBlocked   bool
+	}{
+		{"", office, true, false},
+		{"for=" + office, "", true, false},
+		{"for=" + office, office, true, false},
+		{"for=10.0.0.2", office, true, false},
+		{"proto=https", office, true, false},
+		{"for=127.0.0.9", office + ", 127.0.0.9", true, false}, // only the inner proxy sets Forwarded
+		{"for=" + office, other, false, false},                 // the client's own proxy has set Forwarded
+		{"for=_hidden", other, false, false},
+		{"for=" + blocked, office, false, true},
+		{"for=" + office, blocked, false, true},
+		{"for=unknown", office, false, false},
+		{"for=unknown", "", false, true},
+		{"", "unknown", false, true},
+	} {
+		headers := []string{"Accept: */*"}
+		if c.forwarded != "" {
+			headers = append(headers, "Forwarded: "+c.forwarded)
+		}
+		if c.forwardedFor != "" {
+			headers = append(headers, "X-Forwarded-For: "+c.forwardedFor)
+		}
+		for path, isServed := range map[string]bool{"/office": c.isInOffice, "/exception": c.isInOffice, "/blocklist": !c.isBlocked} {
+			if got := r.get(path, headers...).StatusCode; (got == 200) != isServed {
+				t.Errorf("%s with %q: status %d", path, headers, got)
+			}
+		}
+	}
+}

@@ -42,7 +42,7 @@ func (w *responseWriter) LeadsToNeighbor(prefixed, unchanged string) bool {
 func (x *exchange) lookUpPath(t *route.Table, path string) (found pathLookup, ok bool) {
 	f := route.NewFacts(x.req.host(), route.Path{}, x.facts.Cookies)
 	f.Method = "GET"
-	f.Client = x.facts.Client
+	f.Client, f.OtherClient = x.facts.Client, x.facts.OtherClient
 	f.Port = x.facts.Port
 	f.HTTPS = x.facts.HTTPS
 	f.Certificate = x.facts.Certificate

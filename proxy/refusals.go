@@ -84,6 +84,9 @@ func refuseByDecision(x *exchange, d *route.Decision) *local.Response {
 		if d.Why == route.NoCertificate && x.peer.Invalid != nil {
 			r.Cause = fmt.Errorf("%w: %w", r.Cause, x.peer.Invalid)
 		}
+		if d.Rule() != "" && x.facts.OtherClient != nil {
+			r.Cause = fmt.Errorf("%w; Forwarded and X-Forwarded-For name different clients, so let the front end remove the header that it does not set", r.Cause)
+		}
 	}
 	if d.RetryAfter > 0 {
 		r.Headers = []string{"Retry-After: " + strconv.Itoa(d.RetryAfter)}

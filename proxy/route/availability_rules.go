@@ -2,7 +2,6 @@ package route
 
 import (
 	"net/http"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -181,7 +180,7 @@ func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, acti
 	// PartialBody keeps the request out of the experiments of outlier detection.
 	f = Request{
 		Method:      http.MethodGet,
-		Client:      netip.AddrFrom4([4]byte{192, 0, 2, 1}),
+		Client:      SampleClient,
 		HTTPS:       true,
 		PartialBody: true,
 		host:        host,

@@ -20,7 +20,7 @@ func closedApplication(f *Request, m *rules.Matched) *management.Application {
 		received = path.Clean(slashSpellings.Replace(received))
 	}
 	a := management.Find(received)
-	if a == nil || m.Opens(a) || (a.AdmitsLoopback && f.Client.IsLoopback()) {
+	if a == nil || m.Opens(a) || (a.AdmitsLoopback && f.Client.IsLoopback() && f.OtherClient == nil) {
 		return nil
 	}
 	return a

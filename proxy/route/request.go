@@ -32,6 +32,7 @@ type Request struct {
 	hidesContext bool // see backslashChangesContext
 	Method       string
 	Client       netip.Addr
+	OtherClient  *netip.Addr // the client's address according to another header, if the two differ
 	Port         int // port of the listener that accepted the request
 
 	Headers    Headers // nil if the request has none
@@ -43,6 +44,9 @@ type Request struct {
 	narrowed *pathGroup     // scratch memory for Table.narrowToHost
 	matched  *rules.Matched // the rules that match the request; nil until Table.Match is called
 }
+
+// SampleClient is the address of an ordinary client in simulated requests (RFC 5737).
+var SampleClient = netip.AddrFrom4([4]byte{192, 0, 2, 1})
 
 // NewFacts returns a Request. host is the value of the Host header (or :authority), or "" if there
 // is none. It allocates only if the host has upper-case letters or is an IPv6 address.

@@ -133,6 +133,7 @@ func (c *catchAllCheck) hostsReaching(w config.Worker, context string, hosts []s
 	alone := proxy.TableOf(fsm.New().PreviewAll(append(setUp, RegistrationCommands(w, nil)...)))
 	return slices.DeleteFunc(hosts, func(host string) bool {
 		f := route.NewFacts(strings.Replace(host, "*", "-", 1), path, nil)
+		f.Client = route.SampleClient
 		f.Method, f.HTTPS = http.MethodGet, true
 		d := route.Decide(alone, &f)
 		isRestricted := d.Why == route.NotAllowed || d.Why == route.NoCertificate // other clients pass

@@ -65,7 +65,7 @@ func TestGuardAppliesToEveryReadingOfThePath(t *testing.T) {
 		m, f := matchRules(t, "/", fsm.Rule{PathPrefix: "/admin", Action: "reject"}, fsm.Rule{Action: "route"})
 		p, _ := urlpath.Parse(c.target, urlpath.Options{EncodedSlash: urlpath.SlashKeep, KeepBackslash: true})
 		isValid := m.GuardPath(f, &p)
-		if got := m.Judge(f.Client, false, false).Why; isValid != c.isValid || got != c.want {
+		if got := m.Judge(f.Client, nil, false, false).Why; isValid != c.isValid || got != c.want {
 			t.Errorf("%s: got %t and %s, want %t and %s", c.target, isValid, got, c.isValid, c.want)
 		}
 	}

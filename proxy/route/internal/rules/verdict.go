@@ -18,7 +18,7 @@ type Verdict struct {
 }
 
 // Judge returns the verdict of the rules for a client. If it is a redirect, Rule.Redirect completes it.
-func (m *Matched) Judge(client netip.Addr, isHTTPS, hasCertificate bool) Verdict {
+func (m *Matched) Judge(client netip.Addr, otherClient *netip.Addr, isHTTPS, hasCertificate bool) Verdict {
 	https := m.httpsRule()
 	switch action := m.ruleForKey[keyAction]; {
 	case m.respondsLocally() && action.Action == "reject":
@@ -34,7 +34,7 @@ func (m *Matched) Judge(client netip.Addr, isHTTPS, hasCertificate bool) Verdict
 		}
 	}
 	for r := range m.accessRules(keyAllowClients) {
-		if !containsAddr(r.allowed, client) {
+		if !containsClient(r.allowed, client, otherClient) {
 			return r.verdict(reason.NotAllowed, http.StatusForbidden)
 		}
 	}

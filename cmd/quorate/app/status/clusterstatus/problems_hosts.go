@@ -82,6 +82,7 @@ func refusedHosts(t *route.Table, limit int, includes func(name string) bool) (n
 			continue
 		}
 		f := route.NewFacts(strings.Replace(name, "*", "-", 1), path, nil)
+		f.Client = route.SampleClient
 		f.Method, f.HTTPS = http.MethodGet, true
 		if d := route.Decide(t, &f); d.Why == route.NoContext || d.Why == route.NotAllowed || d.Why == route.NoCertificate {
 			names = append(names, name)
