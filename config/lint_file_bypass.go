@@ -40,7 +40,7 @@ func (l *loader) warnOfFileBypasses() {
 		}
 		// Rejecting a whole host retires the name, and is not access control.
 		retiresHost := s.Action == "reject" && s.firstPath() == "/" && len(s.Clients) == 0
-		if s.restrictsAccess() && !retiresHost {
+		if s.RestrictsAccess() && !retiresHost {
 			restricting = append(restricting, s)
 		}
 	}
@@ -121,7 +121,7 @@ func decidingRules(matching []*scope) (server, restriction *scope) {
 		if len(first.AllowClients) == 0 {
 			first.AllowClients = s.AllowClients
 		}
-		if restriction == nil && first.restrictsAccess() {
+		if restriction == nil && first.RestrictsAccess() {
 			restriction = s
 		}
 		if server == nil && s.Action != "" && !s.rejects() {

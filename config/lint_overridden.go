@@ -19,7 +19,7 @@ type OverriddenRestriction struct {
 
 // OverriddenRestrictions lists the overridden restrictions of valid rules.
 func OverriddenRestrictions(rules []Rule) (list []OverriddenRestriction) {
-	if !slices.ContainsFunc(rules, func(r Rule) bool { return r.restrictsAccess() }) {
+	if !slices.ContainsFunc(rules, func(r Rule) bool { return r.RestrictsAccess() }) {
 		return nil
 	}
 	for x := range shadowedKeys(rules) {
@@ -35,7 +35,7 @@ func OverriddenRestrictions(rules []Rule) (list []OverriddenRestriction) {
 // bounded, so the check can miss a host if there are more than maxIndexedRules.
 func (l *loader) warnOfRestrictionsLostForHosts() {
 	rules := l.cfg.Shared.Rules
-	if !slices.ContainsFunc(rules, func(r Rule) bool { return r.restrictsAccess() && r.selectsPaths() }) {
+	if !slices.ContainsFunc(rules, func(r Rule) bool { return r.RestrictsAccess() && r.selectsPaths() }) {
 		return
 	}
 	c := hostCheck{rules: rules, earlier: scopeIndex{}, byPath: scopeIndex{}}
@@ -74,7 +74,7 @@ func (c *hostCheck) add(s *scope) {
 
 // findLoss returns a host under which s loses a restriction, and the cause. The host is "" if there is none.
 func (c *hostCheck) findLoss(s *scope) (x shadowedKey, host string) {
-	if !s.restrictsAccess() || !s.selectsPaths() {
+	if !s.RestrictsAccess() || !s.selectsPaths() {
 		return x, ""
 	}
 	covering := c.earlier.covering(s)

@@ -45,8 +45,8 @@ func (l *loader) warnOfLoggedRefusals(path string, r *Rule) {
 	}
 }
 
-// restrictsAccess reports whether the rule denies access to some or all clients.
-func (r *Rule) restrictsAccess() bool {
+// RestrictsAccess reports whether the rule denies access to some or all clients.
+func (r *Rule) RestrictsAccess() bool {
 	limitsNetworks := len(r.AllowClients) > 0 && r.AllowClients[0] != "all"
 	needsCredentials := r.ClientCertificate == "required" || r.requiresLogin()
 	return r.rejects() || limitsNetworks || needsCredentials
@@ -65,7 +65,7 @@ func (l *loader) warnOfUnprotectedParents() {
 	rules := l.cfg.Shared.Rules
 	closing := scopeIndex{}
 	for i := range rules {
-		if r := &rules[i]; r.restrictsAccess() || r.respondsLocally() {
+		if r := &rules[i]; r.RestrictsAccess() || r.respondsLocally() {
 			closing.add(newScope(r, i))
 		}
 	}
@@ -74,7 +74,7 @@ func (l *loader) warnOfUnprotectedParents() {
 		itself, inside := strings.CutSuffix(strings.TrimSuffix(r.PathPrefix, "*"), "/")
 		matchesOnlyByPrefix := r.Path == "" && r.PathRegex == ""
 		omitsParent := matchesOnlyByPrefix && inside && itself != ""
-		if !omitsParent || !r.restrictsAccess() {
+		if !omitsParent || !r.RestrictsAccess() {
 			continue
 		}
 		r.Path, r.PathPrefix = itself, itself
@@ -157,7 +157,7 @@ func (l *loader) noteUncheckedPatterns() {
 		if r.Action == "redirect" && (r.expandsTarget() || len(r.When) > 0) {
 			looping = append(looping, name)
 		}
-		if r.restrictsAccess() && r.hasPatterns() {
+		if r.RestrictsAccess() && r.hasPatterns() {
 			bypassable = append(bypassable, name)
 		}
 	}

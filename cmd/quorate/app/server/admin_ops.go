@@ -61,7 +61,7 @@ func (o operator) operations() admin.Operations {
 		Settle:      o.mergeSettings,
 		Unmet:       o.unmetNeeds,
 		Doubts:      sharedsettings.Warnings,
-		Hazards:     sharedsettings.Hazards,
+		Hazards:     o.hazards,
 		Backup:      o.backup,
 		Restore:     o.restore,
 		Fixed:       admin.Fixed{Add: o.addStaticWorker, Arrange: o.bodies.PlanStaticWorkers, Hazards: o.bodies.CatchAllHazards, Together: o.proposePreviewed},
@@ -208,6 +208,11 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, id appid.ID) 
 		}
 	}
 	return d
+}
+
+// hazards implements admin.Operations.Hazards.
+func (o operator) hazards(before, after *fsm.State) []*endpoint.Error {
+	return append(sharedsettings.Hazards(before, after), sharedsettings.TCPHazards(o.latestCfg().Traffic.Listeners, before, after)...)
 }
 
 // unmetNeeds lists what the rules need but this replica lacks, in its configuration or on its disk.
