@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net/http"
 	"net/netip"
 	"strings"
 	"testing"
@@ -29,11 +30,22 @@ func TestResponseWithOwnCookieHasNoLifetimeForACDN(t *testing.T) {
 			t.Errorf("without the cookie: %s: %s", name, got)
 		}
 	}
-	_, _ = secure, client
+	request, _ := http.NewRequest("GET", "https://"+secure+"/", nil)
+	request.Host = "localhost"
+	response, err := client.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	if response.ProtoMajor != 2 || response.Header.Get("Set-Cookie") == "" || response.Header.Get(lifetimes[0]) != "" {
+		t.Errorf("%s: %v", response.Proto, response.Header)
+	}
 }
 
 func TestDoubtAboutTheAddressNeverHelpsAClient(t *testing.T) {
-	r := startRules(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} },
+	r := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
+	r.register("w1", startWorker(t, respondWith("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")))
+	r.setRules(
 		fsm.Rule{PathPrefix: "/office", AllowClients: []string{"10.0.0.0/8"}},
 		fsm.Rule{PathPrefix: "/exception", Clients: []string{"10.0.0.0/8"}, Action: "route"},
 		fsm.Rule{PathPrefix: "/exception", Action: "reject", Status: 403},

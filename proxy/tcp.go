@@ -141,8 +141,11 @@ func (a *attempt) forwardConnection() *attemptError {
 	x.running.await(awaitsConnection)
 	began := x.timing.now()
 	own, _ := x.h1.conn.Addrs()
+	isOwn := func(to netip.AddrPort) bool {
+		return to == netip.AddrPortFrom(own.Addr().Unmap(), own.Port()) || x.p.isControlPort(to)
+	}
 	health := a.target.health
-	c, err := u.pool.Dial(netip.AddrPortFrom(own.Addr().Unmap(), own.Port()), x.req.buffered > 0, func() { health.SlowDial(began) })
+	c, err := u.pool.Dial(isOwn, x.req.buffered > 0, func() { health.SlowDial(began) })
 	took := time.Since(began)
 	a.logged().Connect = requestlog.Seconds(took)
 	if errors.Is(err, pool.ErrLoop) {

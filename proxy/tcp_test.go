@@ -352,6 +352,23 @@ func TestTCPWorkerWithTheListenersAddressCausesNoLoop(t *testing.T) {
 	}
 }
 
+func TestTCPWorkerCannotPublishAControlPort(t *testing.T) {
+	admin, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	own := netip.MustParseAddrPort(admin.Addr().String())
+	for _, bound := range []netip.Addr{own.Addr(), netip.IPv6Unspecified()} {
+		r := startTCP(t, func(c *Config, _ *Listener) {
+			c.ControlPorts = func() []netip.AddrPort { return []netip.AddrPort{netip.AddrPortFrom(bound, own.Port())} }
+		})
+		r.registerTCP("admin", admin.Addr())
+		r.wantRefused()
+		wantLogged(t, r.access, "quorate's own listener")
+	}
+}
+
 func TestTCPConnectionSurvivesTheReplacementOfItsProxy(t *testing.T) {
 	r := startTCP(t, nil)
 	r.addWorker("w1", greetAs("w1"))

@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// ErrLoop is the cause of a DialError if the worker's address is that of the listener which wants to reach it.
+// ErrLoop is the cause of a DialError if the worker's address is that of one of the replica's own listeners.
 var ErrLoop = errors.New("the worker's address is that of quorate's own listener")
 
 // Dial returns a new connection that is never shared, and does not count towards MaxConnections. The caller must
-// Drop it. listener is the address on which the client's connection has arrived, and writesAtOnce is as for
+// Drop it. isOwn recognizes the addresses that cause ErrLoop, and writesAtOnce is as for
 // wire.Dial. If a third of the timeout passes, Dial calls whenSlow on another goroutine. The error is a [*DialError].
-func (p *Pool) Dial(listener netip.AddrPort, writesAtOnce bool, whenSlow func()) (*Conn, error) {
+func (p *Pool) Dial(isOwn func(netip.AddrPort) bool, writesAtOnce bool, whenSlow func()) (*Conn, error) {
 	slow := time.AfterFunc(p.cfg.ConnectTimeout/3, whenSlow)
 	defer slow.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), p.cfg.ConnectTimeout)
@@ -25,7 +25,7 @@ func (p *Pool) Dial(listener netip.AddrPort, writesAtOnce bool, whenSlow func())
 	if err != nil {
 		return nil, p.dialError(err)
 	}
-	if to.port == listener.Port() && slices.Contains(to.list, listener.Addr()) {
+	if slices.ContainsFunc(to.list, func(a netip.Addr) bool { return isOwn(netip.AddrPortFrom(a.Unmap(), to.port)) }) {
 		return nil, p.dialError(ErrLoop)
 	}
 	c, err := p.connectTo(ctx, to, "", func(ctx context.Context, to netip.AddrPort) (wire.Socket, error) {

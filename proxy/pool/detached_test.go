@@ -13,7 +13,7 @@ func TestDialIgnoresTheLimitAndRefusesALoop(t *testing.T) {
 	p := New(Config{Address: address, MaxConnections: 1})
 	defer p.Close()
 	for range 3 {
-		c, err := p.Dial(netip.AddrPort{}, false, func() {})
+		c, err := p.Dial(func(netip.AddrPort) bool { return false }, false, func() {})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -22,7 +22,7 @@ func TestDialIgnoresTheLimitAndRefusesALoop(t *testing.T) {
 	if open := p.Stats().Open; open != 0 {
 		t.Errorf("the pool counts %d connections", open)
 	}
-	if _, err := p.Dial(netip.MustParseAddrPort(address), false, func() {}); !errors.Is(err, ErrLoop) {
+	if _, err := p.Dial(func(to netip.AddrPort) bool { return to.String() == address }, false, func() {}); !errors.Is(err, ErrLoop) {
 		t.Errorf("from the worker's own address: %v", err)
 	}
 }

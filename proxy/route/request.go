@@ -33,7 +33,7 @@ type Request struct {
 	Method       string
 	Client       netip.Addr
 	OtherClient  *netip.Addr // the client's address according to another header, if the two differ
-	Port         int // port of the listener that accepted the request
+	Port         int         // port of the listener that accepted the request
 
 	Headers    Headers // nil if the request has none
 	PublicHost string  // the host as the client or a trusted proxy wrote it, for $host; it can have a port

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"net/netip"
+	"sync"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
@@ -38,6 +40,7 @@ func (s *Server) openTraffic() error {
 		KeyAuthorization:  s.acme.store.KeyAuthorization,
 		Paused:            s.takeover.Predecessor != nil,
 		LastReplica:       s.isLastReplica,
+		ControlPorts:      sync.OnceValue(s.controlPorts),
 		Learning:          func() bool { return !s.hasState.Load() || s.mcmp.LacksRegistrations() },
 		Tuning:            localconfig.ProxyTuning(t, s.log),
 		WindowBudget:      windowBudget,
@@ -108,4 +111,14 @@ func (s *Server) openTraffic() error {
 	}
 	s.eventLog.Reset(s.replica.State().Index)
 	return nil
+}
+
+// controlPorts returns the addresses of the listeners that restrict their clients by address. They must be open.
+func (s *Server) controlPorts() (list []netip.AddrPort) {
+	for _, text := range append([]string{s.addresses.Admin, s.addresses.Metrics}, s.addresses.MCMP...) {
+		if address, err := netip.ParseAddrPort(text); err == nil {
+			list = append(list, address)
+		}
+	}
+	return list
 }
