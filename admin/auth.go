@@ -17,8 +17,8 @@ import (
 )
 
 // This file implements authentication and authorization. If tokens are configured, every request
-// needs a token with a sufficient role. Otherwise access is limited only by the allowed networks,
-// and the checks here stop other websites from abusing an operator's browser:
+// needs a token with a sufficient role. Otherwise access is limited by the allowed networks and
+// by the local user (local_users.go), and the checks here stop other websites from abusing an operator's browser:
 //
 //   - Cross-site request forgery: a form, image or script on another site cannot send the
 //     X-Quorate-Request header, so it cannot change anything. Sec-Fetch-Site identifies such a
@@ -80,7 +80,7 @@ type caller struct {
 	// name is recorded in the history. It is the token name or, without tokens, the user name that
 	// the client sent or its address.
 	name     string
-	role     string // the token's role; roleAdmin if no tokens are configured
+	role     string // the token's role, or that of roleWithoutToken
 	balancer string // the only balancer that the deploy role can change
 	hasToken bool
 }
@@ -94,7 +94,7 @@ func callerOf(r *http.Request) caller {
 }
 
 // UserOf returns the name and role (view, deploy, drain or admin) of the token that authorized a request.
-// If no tokens are configured, the name is empty and the role is admin.
+// If no tokens are configured, the name is empty and the role is admin or view.
 func UserOf(r *http.Request) (name, role string) {
 	c := callerOf(r)
 	if c.hasToken {
@@ -128,15 +128,19 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, need permissi
 	if change && !marked {
 		return caller{}, s.reject(r, endpoint.Forbidden, "a request that changes state requires the header X-Quorate-Request: 1")
 	}
+	role, err := s.roleWithoutToken(r, need)
+	if err != nil {
+		return caller{}, err
+	}
 	if user := r.Header.Get(userHeader); user != "" {
-		return caller{name: user, role: roleAdmin}, nil
+		return caller{name: user, role: role}, nil
 	}
 	if change || need.role == roleAdmin || s.listensOnLoopback() {
 		if err := s.checkHost(r); err != nil {
 			return caller{}, err
 		}
 	}
-	return caller{name: cmp.Or(consoleUserName(r), remoteHost(r)), role: roleAdmin}, nil
+	return caller{name: cmp.Or(consoleUserName(r), remoteHost(r)), role: role}, nil
 }
 
 // authorizeBrowser is the authorizer of the console. It makes a browser prompt for a missing token.

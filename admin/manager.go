@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -186,7 +187,8 @@ func (m *manager) setSecurityHeaders(h http.Header) {
 // is always checked.
 func (m *manager) authorize(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
 	if m.s.tokens.Load() == nil {
-		return caller{name: remoteHost(r), role: roleAdmin}, m.s.checkHost(r)
+		role, err := m.s.roleWithoutToken(r, need)
+		return caller{name: remoteHost(r), role: role}, cmp.Or(err, m.s.checkHost(r))
 	}
 	w.Header().Set("WWW-Authenticate", basicChallenge)
 	c, err := m.s.authorizeToken(w, r, need)

@@ -58,6 +58,9 @@ type Config struct {
 	Console  map[string]http.Handler // web console handlers by pattern; nil disables the console
 	Log      *slog.Logger            // nil discards log output
 
+	// RequiresCertificate means that TLS admits only the clients of a CA, so every local user who can connect is trusted.
+	RequiresCertificate bool
+
 	// The following callbacks query the history. They return an InvalidRequestError for an invalid
 	// query; any other error means that the history cannot be read. In the sequence from Events, an
 	// Event with index 0 signals that the stream has caught up.
@@ -228,6 +231,7 @@ func Open(c Config) (*Server, error) {
 	s.http = &http.Server{
 		Handler: panics.Handler(c.Log, panics.Admin, s.detectLoop(s.restrictNetworks(s.cancelOnRevoke(s.newRouter(s.routeTable()))))),
 
+		ConnContext:                  s.withLocalUser,
 		DisableGeneralOptionsHandler: true, // detectLoop handles OPTIONS *
 		TLSConfig:                    c.TLS,
 		ReadHeaderTimeout:            10 * time.Second,

@@ -66,7 +66,10 @@ func TestPackagedConfiguration(t *testing.T) {
 	if conf.Standalone() || conf.Cluster.BootstrapExpect != 3 {
 		t.Error("the examples do not make a cluster of three")
 	}
-	checkNetworks(t, conf)
+	checkNetworks(t, conf, "10.0.1.7")
+	if len(conf.MCMP.AllowedCIDRs.Value) != 3 {
+		t.Errorf("want loopback and one network for workers: %v", conf.MCMP.AllowedCIDRs.Value)
+	}
 	unit := readFile(t, "quorate.service")
 	for _, file := range []string{conf.Log.Output, conf.AccessLog.Output} {
 		folder := regexp.MustCompile(`(?m)^LogsDirectory=(.*)$`).FindStringSubmatch(unit)
@@ -81,7 +84,7 @@ func TestPackagedConfiguration(t *testing.T) {
 
 func TestContainerConfiguration(t *testing.T) {
 	conf := loadConfig(t, readFile(t, "containers.yaml"), "/run/quorate/secret")
-	checkNetworks(t, conf)
+	checkNetworks(t, conf, "10.1.2.3", "172.18.0.5", "192.168.1.7")
 	if cidrs := conf.Admin.AllowedCIDRs.Or(nil); !slices.Equal(cidrs, conf.MCMP.AllowedCIDRs.Or(nil)) {
 		t.Errorf("operators may come from %v only", cidrs)
 	}
@@ -98,12 +101,12 @@ func TestDockerRunInInstallGuide(t *testing.T) {
 	}
 }
 
-// checkNetworks checks that MCMP is allowed from private networks and all of loopback. Debian
+// checkNetworks checks that MCMP is allowed from the remote addresses and all of loopback. Debian
 // resolves the host's own name to 127.0.1.1, so a worker on the same host connects from that
 // address.
-func checkNetworks(t *testing.T, conf *config.Config) {
+func checkNetworks(t *testing.T, conf *config.Config, remote ...string) {
 	t.Helper()
-	for _, worker := range []string{"127.0.1.1", "::1", "10.1.2.3", "172.18.0.5", "192.168.1.7"} {
+	for _, worker := range append(remote, "127.0.1.1", "::1") {
 		if !slices.ContainsFunc(conf.MCMP.AllowedCIDRs.Or(nil), func(p netip.Prefix) bool { return p.Contains(netip.MustParseAddr(worker)) }) {
 			t.Errorf("a worker at %s is refused", worker)
 		}

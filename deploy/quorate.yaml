@@ -18,11 +18,11 @@ traffic:
 
 # Workers on other hosts need both of these settings.
 # Warning: anyone who can reach the MCMP port from an allowed network can register a worker and
-# receive your traffic. Narrow the list to your workers' networks. Keep the loopback entries for
-# workers on this host.
+# receive your traffic. Replace 10.0.1.0/24 with your workers' network. Keep the loopback entries
+# for workers on this host.
 #mcmp:
 #  listeners: ["0.0.0.0:6666"]
-#  allowed_cidrs: [127.0.0.0/8, "::1/128", 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
+#  allowed_cidrs: [127.0.0.0/8, "::1/128", 10.0.1.0/24]
 
 # For a three-replica cluster, add the same cluster section on every host before the first start.
 # Replace lb1, lb2 and lb3 with your host names, and open ports 7300 (TCP) and 7301 (TCP and UDP)

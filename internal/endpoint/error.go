@@ -75,7 +75,7 @@ var Kinds = []Kind{
 	{MaskedSecret, http.StatusBadRequest, "bad request", "The settings have `*` in place of a secret"},
 	{Unauthorized, http.StatusUnauthorized, "unauthorized", "The token is missing, unknown or expired, or its role is too low"},
 	{TokenUnverified, http.StatusUnauthorized, "unauthorized", "The replica does not know the token, but is not ready and may lack the cluster's tokens. Try again later"},
-	{Forbidden, http.StatusForbidden, "forbidden", "The client's network is not allowed, the request is cross-site, `X-Quorate-Request` is missing, or the change is outside the balancer of a `deploy` token"},
+	{Forbidden, http.StatusForbidden, "forbidden", "The client's network is not allowed, a local user can only view, the request is cross-site, `X-Quorate-Request` is missing, or the change is outside the balancer of a `deploy` token"},
 	{NotFound, http.StatusNotFound, "not found", "The worker, application, replica or other object does not exist"},
 	{UnknownEndpoint, http.StatusNotFound, "not found", "No endpoint has the path"},
 	{MethodNotAllowed, http.StatusMethodNotAllowed, "method not allowed", "The path does not support the method. The `Allow` header lists the supported ones"},

@@ -19,6 +19,7 @@ var allowedSkips = []string{
 	// Containers and sandboxes withhold these features, especially from users other than root.
 	"cannot create namespaces",
 	"cannot mount a tmpfs",
+	"only root can act as another user",
 	"seccomp notifications are not available",
 	"socket filters are not permitted",
 	"this kernel does not drop a SYN when the queue is full",

@@ -72,6 +72,7 @@ func (s *Server) openAdmin() error {
 		Console:          s.consolePages(o),
 		Log:              s.log,
 	}
+	ac.RequiresCertificate = a.TLS.ClientAuth == "require"
 	if a.AllowedCIDRs.Given {
 		ac.Allowed = append(ac.Allowed, loopback...) // a local `quorate status` must always work
 	} else if a.TokensFile != "" || a.TLS.ClientAuth == "require" {

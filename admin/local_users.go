@@ -1,0 +1,47 @@
+package admin
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync"
+
+	"github.com/quorate/quorate/admin/internal/localuser"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/loopdetect"
+)
+
+// Without tokens, the admin role takes the rights of the service. Other users of the replica's host have the view role.
+// Clients on other hosts have the admin role, because only those that the operator has listed can connect.
+
+// isUnprivilegedKey is the key of a func() bool in the context of a connection.
+type isUnprivilegedKey struct{}
+
+// withLocalUser lets the requests of a connection ask about its user.
+func (s *Server) withLocalUser(ctx context.Context, c net.Conn) context.Context {
+	if s.cfg.RequiresCertificate {
+		return ctx
+	}
+	return context.WithValue(ctx, isUnprivilegedKey{}, sync.OnceValue(func() bool { return localuser.IsUnprivileged(c) }))
+}
+
+// roleWithoutToken returns the role of a request's sender, or an error if that lacks the permission.
+func (s *Server) roleWithoutToken(r *http.Request, need permission) (string, error) {
+	isUnprivileged, _ := r.Context().Value(isUnprivilegedKey{}).(func() bool)
+	// A replica connects with the rights of the service, but any local user can register this port as a worker.
+	isFromTrafficPort := r.Header.Get(loopdetect.Passed) != ""
+	switch {
+	case !isFromTrafficPort && (isUnprivileged == nil || !isUnprivileged()):
+		return roleAdmin, nil
+	case roleRank[need.role] <= roleRank[roleView]:
+		return roleView, nil
+	case isFromTrafficPort:
+		return "", s.reject(r, endpoint.Forbidden, "a request through a traffic port can only view: connect to the admin port, or set admin.tokens_file")
+	}
+	return "", s.reject(r, endpoint.Forbidden, "other users of the replica's host can only view: "+LocalUserAdvice())
+}
+
+// LocalUserAdvice tells a user of the replica's host how to get the admin role, if no tokens are configured.
+func LocalUserAdvice() string {
+	return "use sudo, join the group " + localuser.GroupName() + ", or set admin.tokens_file"
+}
