@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -43,7 +44,7 @@ func (s deployScope) checkCommand(c *fsm.Command) string {
 	isDeployment := c.Op == fsm.OpRollout || c.Op == fsm.OpRoll
 	switch {
 	case isIntent && c.Route != "":
-		return s.checkWorker(c.Route)
+		return cmp.Or(s.checkWorker(c.Route), s.checkWorkerHolds(c))
 	case isIntent:
 		return s.checkApplication(c.Alias, c.Context)
 	case c.Op == fsm.OpLiveVersion:
@@ -66,6 +67,29 @@ func (s deployScope) checkWorker(route fsm.JVMRoute) string {
 	default:
 		return fmt.Sprintf("%s is in the balancer %s; leave it out, limit a domain or zone with --balancer %s, or ask an operator", route, balancer, s.balancer)
 	}
+}
+
+// checkWorkerHolds refuses a drain, hold or release that would end or replace an operator's.
+func (s deployScope) checkWorkerHolds(c *fsm.Command) string {
+	intent := s.state.Intent(c.Route)
+	if intent == nil {
+		return ""
+	}
+	var affected []fsm.Hold
+	if c.Context == "" {
+		affected = append(affected, intent.Hold)
+	}
+	for _, h := range intent.Contexts {
+		if h.Path == c.Context {
+			affected = append(affected, h.Hold)
+		}
+	}
+	for _, h := range affected {
+		if h.Mode != fsm.HoldNone && !s.isOwnToken(h.By) {
+			return fmt.Sprintf("the %s of %s was set by %s, which is not a deploy token of that balancer; ask an operator to release it", h.Mode, c.Route, h.By)
+		}
+	}
+	return ""
 }
 
 // checkApplication checks a drain, hold or release on all workers. Only a declared site or the path of TCP
@@ -105,8 +129,8 @@ func (s deployScope) siteAdvice() string {
 	return "name the workers, or one of its own sites, as in --context " + sites[0].Hosts[0] + sites[0].Path
 }
 
-// isOwnToken reports whether a name is that of a deploy token of the balancer. Before schema
-// version 10, a hold has only that name.
+// isOwnToken reports whether a name is that of a deploy token of the balancer. The hold of a worker has
+// only that name, and so has one on all workers before schema version 10.
 func (s deployScope) isOwnToken(name string) bool {
 	isStored := slices.ContainsFunc(s.state.Tokens(), func(t *fsm.Token) bool { return t.Name == name && t.Balancer == s.balancer })
 	isInFile := slices.ContainsFunc(s.fileTokens, func(t Token) bool { return t.Name == name && t.Balancer == s.balancer })

@@ -307,6 +307,12 @@ func TestDeployTokenReadsWhatViewCan(t *testing.T) {
 		c.Get(t, "/", "Host: shop.example", "Cookie: JSESSIONID=a.shop-2")
 		return strings.Contains(c.ops.call(t, "POST /api/v1/workers/shop-2/drain", "{}").Body, `"clients"`)
 	})
+	c.ops.run("release shop-2").want(t, 0) // the operator has taken the drain over
+	c.shop.run("drain shop-2 --no-wait").want(t, 0)
+	testenv.Eventually(t, "the team's drain lists a client", func() bool {
+		c.Get(t, "/", "Host: shop.example", "Cookie: JSESSIONID=a.shop-2")
+		return strings.Contains(c.ops.call(t, "GET /api/v1/workers/shop-2/drain", "").Body, `"clients"`)
+	})
 	if got := c.shop.call(t, "POST /api/v1/workers/shop-2/drain", "{}"); got.Status != http.StatusOK || strings.Contains(got.Body, `"clients"`) {
 		t.Errorf("the response to a drain is %d: %s", got.Status, got.Body)
 	}
@@ -418,6 +424,15 @@ func TestDeployTokenStaysInItsBalancer(t *testing.T) {
 		"--context shop.example/ --to-balancer other --dry-run": "ask an operator to move the workers",
 	} {
 		c.wantUnchanged(t, flags, func() { c.shop.roll(t, flags, nil).wantOrder(t).want(t, 1, "the balancer shop", want) })
+	}
+
+	// An operator's hold of a worker or its context can be neither ended nor replaced.
+	for _, target := range []string{"shop-1", "shop-1 --context /"} {
+		c.ops.run("hold "+target).want(t, 0)
+		for _, command := range []string{"release", "hold", "drain --no-wait"} {
+			c.wantRefused(t, command+" "+target, "was set by ops", "ask an operator")
+		}
+		c.ops.run("release "+target).want(t, 0)
 	}
 
 	// An operator's hold on all workers can be neither ended nor replaced. That of another token of the team can.
