@@ -118,6 +118,9 @@ func (p *Policy) OpenInRoot(root, name string) (*os.File, fs.FileInfo, error) {
 	if isServletSource(name) {
 		return nil, nil, errServletSource
 	}
+	if isPageSource(root, name) {
+		return nil, nil, errPageSource
+	}
 	s := p.snapshot()
 	if r := s.knownRoot(root); r != nil && isPlainName(name, onWindows) {
 		if f, info, err := s.openDirectly(r, name); err != errNeedsWalk {
@@ -140,6 +143,8 @@ func (p *Policy) OpenInRoot(root, name string) (*os.File, fs.FileInfo, error) {
 		return nil, nil, fs.ErrNotExist
 	case isServletSource(filepath.ToSlash(target)):
 		return nil, nil, errServletSource
+	case isPageSource(root, filepath.ToSlash(target)):
+		return nil, nil, errPageSource
 	case info.IsDir(): // opening it would require permission to list it
 		return nil, nil, ErrDirectory
 	}

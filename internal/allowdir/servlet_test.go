@@ -11,22 +11,26 @@ import (
 func TestSourcesOfAnUnpackedApplicationAreNotServed(t *testing.T) {
 	root := t.TempDir()
 	isServed := map[string]bool{
-		"WEB-INF/web.xml":             false,
-		"shop/web-inf/db.properties":  false,
-		"META-INF/resources/site.css": false,
-		"login.jsp":                   false,
-		"Cart.JSPX":                   false,
-		"head.jspf":                   false,
-		"login.jsp.gz":                false,
-		"login.jsp_old":               false,
-		"login.jsp.2026":              false,
-		"jquery.jsplumb.min":          true,
-		"login.jsp~":                  false,
-		"site.css":                    true,
-		"jsp":                         true,
-		"scroll.jsp.js":               true,
-		"help.jsp/logo.png":           true,
-		"WEB-INFO/index.html":         true,
+		"WEB-INF/web.xml":               false,
+		"shop/web-inf/db.properties":    false,
+		"META-INF/resources/site.css":   false,
+		"login.jsp":                     false,
+		"Cart.JSPX":                     false,
+		"head.jspf":                     false,
+		"login.jsp.gz":                  false,
+		"login.jsp_old":                 false,
+		"login.jsp.2026":                false,
+		"jquery.jsplumb.min":            true,
+		"login.jsp~":                    false,
+		"site.css":                      true,
+		"jsp":                           true,
+		"scroll.jsp.js":                 true,
+		"help.jsp/logo.png":             true,
+		"WEB-INFO/index.html":           true,
+		"login.xhtml":                   false,
+		"pages/db.php.gz":               false,
+		"login.xhtml.css":               true,
+		"META-INF/resources/book.xhtml": false,
 	}
 	for name := range isServed {
 		file := filepath.Join(root, name)
@@ -61,4 +65,5 @@ func TestSourcesOfAnUnpackedApplicationAreNotServed(t *testing.T) {
 		check(root, name, want)
 	}
 	check(filepath.Join(root, "META-INF", "resources"), "site.css", true)
+	check(filepath.Join(root, "META-INF", "resources"), "book.xhtml", true)
 }
