@@ -55,7 +55,8 @@ func (r *Rule) RestrictsAccess() bool {
 // rejects reports whether the rule's action is access control. A fixed error response is, unless it is
 // for whole hosts.
 func (r *Rule) rejects() bool {
-	selectsRequests := r.selectsPaths() || len(r.When)+len(r.Clients)+len(r.Methods) > 0
+	testsMoreThanHost := slices.ContainsFunc(r.When, func(c Condition) bool { return c.Field != "host" })
+	selectsRequests := r.selectsPaths() || testsMoreThanHost || len(r.Clients)+len(r.Methods) > 0
 	return r.Action == "reject" || (r.Action == "respond" && r.Status >= 400 && selectsRequests)
 }
 

@@ -49,6 +49,7 @@ func TestDoubtAboutTheAddressNeverHelpsAClient(t *testing.T) {
 		fsm.Rule{PathPrefix: "/office", AllowClients: []string{"10.0.0.0/8"}},
 		fsm.Rule{PathPrefix: "/exception", Clients: []string{"10.0.0.0/8"}, Action: "route"},
 		fsm.Rule{PathPrefix: "/exception", Action: "reject", Status: 403},
+		fsm.Rule{PathPrefix: "/outsiders", Clients: []string{"203.0.113.0/24"}, ClientCertificate: "required"},
 		fsm.Rule{PathPrefix: "/blocklist", Clients: []string{"203.0.113.0/24"}, Action: "reject", Status: 403})
 	const office, blocked, other = "10.0.0.1", "203.0.113.7", "198.51.100.1"
 	for _, c := range []struct {
@@ -62,10 +63,9 @@ func TestDoubtAboutTheAddressNeverHelpsAClient(t *testing.T) {
 		{"proto=https", office, true, false},
 		{"for=127.0.0.9", office + ", 127.0.0.9", true, false}, // only the inner proxy sets Forwarded
 		{"for=" + office, other, false, false},                 // the client's own proxy has set Forwarded
-		{"for=_hidden", other, false, false},
 		{"for=" + blocked, office, false, true},
 		{"for=" + office, blocked, false, true},
-		{"for=unknown", office, false, false},
+		{"for=unknown", office, false, true},
 		{"for=unknown", "", false, true},
 		{"", "unknown", false, true},
 	} {
@@ -76,10 +76,23 @@ func TestDoubtAboutTheAddressNeverHelpsAClient(t *testing.T) {
 		if c.forwardedFor != "" {
 			headers = append(headers, "X-Forwarded-For: "+c.forwardedFor)
 		}
-		for path, isServed := range map[string]bool{"/office": c.isInOffice, "/exception": c.isInOffice, "/blocklist": !c.isBlocked} {
+		isOutsider := strings.Contains(c.forwarded+c.forwardedFor, blocked)
+		for path, isServed := range map[string]bool{"/office": c.isInOffice, "/exception": c.isInOffice, "/outsiders": !isOutsider, "/blocklist": !c.isBlocked} {
 			if got := r.get(path, headers...).StatusCode; (got == 200) != isServed {
 				t.Errorf("%s with %q: status %d", path, headers, got)
 			}
 		}
 	}
+}
+
+func TestRewriteDoesNotPassAFixedRefusal(t *testing.T) {
+	r := startRules(t, nil,
+		fsm.Rule{PathPrefix: "/admin", Action: "respond", Status: 403, Body: "Staff only"},
+		fsm.Rule{PathPrefix: "/robots.txt", Action: "respond", Body: "Disallow: /"},
+		fsm.Rule{PathRegex: "^/pages/(.*)", Action: "route", RewritePath: "/$1"},
+		fsm.Rule{Action: "respond", Status: 404, Body: "No such page"})
+	r.get("/admin").want(t, 403, "Staff only")
+	r.get("/pages/admin").want(t, 403, "")
+	r.get("/pages/robots.txt").want(t, 200, "ok")
+	r.get("/pages/other").want(t, 200, "ok")
 }

@@ -62,9 +62,10 @@ func cacheDirectives(r *http1.Response, b []byte) iter.Seq[string] {
 	}
 }
 
-// overridesCacheControl reports whether a CDN obeys the named header instead of Cache-Control (RFC 9213).
-func overridesCacheControl(name string) bool {
+// overridesCacheControl reports whether a CDN obeys a header instead of Cache-Control (RFC 9213). Without a lifetime,
+// Surrogate-Control only asks for processing, such as that of Edge Side Includes.
+func overridesCacheControl(name, value string) bool {
 	const suffix = "-Cache-Control"
 	isTargeted := len(name) > len(suffix) && strings.EqualFold(name[len(name)-len(suffix):], suffix)
-	return isTargeted || strings.EqualFold(name, "Surrogate-Control")
+	return isTargeted || (strings.EqualFold(name, "Surrogate-Control") && strings.Contains(value, "max-age"))
 }

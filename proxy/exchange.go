@@ -373,7 +373,7 @@ func (x *exchange) fillRouteFacts() {
 	f.Prefer = x.pinned.lastWorker()
 	f.MaxConnections = x.tuning.upstream.MaxConnections
 	f.Method = x.req.method
-	f.Client, f.OtherClient = x.origin.Addr, x.origin.OtherAddr()
+	f.Client, f.OtherClient = x.origin.Addr, x.origin.OtherAddr
 	f.Port = x.l.port
 	f.HTTPS = x.origin.HTTPS
 	f.Headers, f.PublicHost = &x.req, x.origin.Host

@@ -108,7 +108,7 @@ type sampleHeader struct{ name, value string }
 func sampleOf(x *exchange) *requestSample {
 	f := &x.facts
 	s := &requestSample{host: strings.Clone(x.req.host()), target: strings.Clone(x.req.target())}
-	s.connection = route.Request{Method: strings.Clone(f.Method), Client: f.Client, Port: f.Port, HTTPS: f.HTTPS,
+	s.connection = route.Request{Method: strings.Clone(f.Method), Client: f.Client, OtherClient: f.OtherClient, Port: f.Port, HTTPS: f.HTTPS,
 		Certificate: f.Certificate, PublicHost: strings.Clone(f.PublicHost)}
 	s.headers = []sampleHeader{{"Host", s.host}}
 	for _, field := range x.req.Fields {

@@ -3,13 +3,15 @@
 // a rule says who can use them.
 package management
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // An Application comes with an application server.
 type Application struct {
 	Path string // its context path
-	// A rule is about the application if one of its paths contains Word.
-	Word string
+	word string // the part of Path that a pattern for it has
 	// Only the pages are closed, so that another application can have the same context path.
 	pages []string
 
@@ -21,23 +23,23 @@ type Application struct {
 
 // Applications lists all that have such pages.
 var Applications = [...]Application{
-	{Path: "/manager", Word: "manager", pages: []string{"/html", "/text", "/status", "/jmxproxy"}},
-	{Path: "/host-manager", Word: "manager", pages: []string{"/html", "/text"}},
-	{Path: "/examples", Word: "examples", pages: []string{"/servlets", "/jsp", "/websocket", "/async"}, AdmitsLoopback: true},
-	{Path: "/wildfly-services", Word: "wildfly-services", pages: []string{"/ejb", "/naming", "/txn", "/common"}, NeedsNoAccessRule: true},
+	{Path: "/manager", word: "manager", pages: []string{"/html", "/text", "/status", "/jmxproxy"}},
+	{Path: "/host-manager", word: "manager", pages: []string{"/html", "/text"}},
+	{Path: "/examples", word: "examples", pages: []string{"/servlets", "/jsp", "/websocket", "/async"}, AdmitsLoopback: true},
+	{Path: "/wildfly-services", word: "wildfly-services", pages: []string{"/ejb", "/naming", "/txn", "/common"}, NeedsNoAccessRule: true},
 }
 
-// Find returns the application that has a page at a decoded path, or nil.
-func Find(path string) *Application {
+// Find returns the index of the application that has a page at a decoded path, or -1.
+func Find(path string) int {
 	if len(path) < len("/manager/html") {
-		return nil
+		return -1
 	}
 	for i := range Applications {
 		if a := &Applications[i]; a.Path[1] == path[1] && a.hasPage(path) {
-			return a
+			return i
 		}
 	}
-	return nil
+	return -1
 }
 
 func (a *Application) hasPage(path string) bool {
@@ -53,14 +55,17 @@ func (a *Application) hasPage(path string) bool {
 	return false
 }
 
-// IsNamedIn reports whether a rule with the given paths and patterns is about a.
-func (a *Application) IsNamedIn(paths ...string) bool {
-	for _, path := range paths {
-		if strings.Contains(path, a.Word) {
-			return true
-		}
-	}
-	return false
+// IsMentionedIn is a fast test whether any spelling of a path can be that of a page.
+func IsMentionedIn(path string) bool {
+	return slices.ContainsFunc(Applications[:], func(a Application) bool { return strings.Contains(path, a.word) })
+}
+
+// IsNamedBy reports whether a rule with the given pattern and paths is about a.
+func (a *Application) IsNamedBy(pattern string, paths ...string) bool {
+	return strings.Contains(pattern, a.word) || slices.ContainsFunc(paths, func(path string) bool {
+		_, rest, found := strings.Cut(path, a.Path)
+		return found && (rest == "" || strings.ContainsAny(rest[:1], "/*$"))
+	})
 }
 
 // Rule returns the rule that opens the pages, with a placeholder for the clients.

@@ -19,9 +19,9 @@ type Origin struct {
 	// Addr is the address for access control. It is the zero Addr, which no network contains, if the client is hidden
 	// or malformed: such a client must not gain the rights of the proxy.
 	Addr netip.Addr
-	// otherAddr is the client according to Forwarded, if isDisputed is set. See OtherAddr.
-	otherAddr  netip.Addr
-	isDisputed bool
+	// OtherAddr is nil, unless Forwarded names another client than X-Forwarded-For. The client may then
+	// have forged either header, so access control must hold for this address too.
+	OtherAddr *netip.Addr
 
 	Host      string // the Host header that the client sent; "" if none
 	AskedPort string // the port in the URL that the client requested
@@ -45,15 +45,6 @@ type request struct {
 
 func (r *request) fieldValue(f *http1.Field) string {
 	return bytesconv.UnsafeString(f.Value.Of(r.buffer))
-}
-
-// OtherAddr returns nil, unless Forwarded names another client than X-Forwarded-For. The client may then have
-// forged either header, so access control must hold for this address too.
-func (o *Origin) OtherAddr() *netip.Addr {
-	if !o.isDisputed {
-		return nil
-	}
-	return &o.otherAddr
 }
 
 // Scheme returns "http" or "https".
@@ -147,7 +138,7 @@ func (o *Origin) applyProxyHeaders() {
 		*o = f
 	}
 	if f.Behind && f.Addr != o.Addr && f.Addr != direct.Addr && !Trusts(o.trusted, f.Addr) {
-		o.otherAddr, o.isDisputed = f.Addr, true
+		o.OtherAddr = new(f.Addr)
 	}
 	o.HTTPS = f.HTTPS
 	scheme := o.firstHopValue(http1.XForwardedProto, hops)

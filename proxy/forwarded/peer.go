@@ -11,10 +11,10 @@ import (
 // Peer describes the remote end of an inbound connection.
 type Peer struct {
 	Addr    netip.Addr
-	Address string // Addr as text
-	Port    uint16
+	Address string         // Addr as text
 	Local   netip.AddrPort // the address to which the peer connected
 	Socket  netip.Addr     // the local address of the socket, which a PROXY protocol header does not replace
+	Port    uint16         // of Addr
 	Trusted bool           // the peer is a trusted proxy
 	Named   bool           // the addresses were read from a PROXY protocol header, not from the socket
 	Secure  bool           // TLS is used, possibly terminated by a front-end proxy

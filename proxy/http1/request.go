@@ -12,9 +12,9 @@ type Request struct {
 	Method    Span
 	Target    Span    // in origin-form, or "*"
 	Host      Span    // from an absolute-form target, or else the Host header; empty only in HTTP/1.0
-	Minor     uint8   // minor HTTP version, 0 or 1
 	Fields    []Field // all fields in order, including Host and the framing headers
 	Length    int64   // body length; -1 if chunked, 0 if there is no body
+	Minor     uint8   // minor HTTP version, 0 or 1
 	HasLength bool    // Content-Length is present
 	Expect    bool    // Expect: 100-continue; never set for HTTP/1.0 (RFC 9110, section 10.1.1)
 

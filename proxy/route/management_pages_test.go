@@ -17,9 +17,10 @@ func TestManagementPagesNeedARuleThatNamesThem(t *testing.T) {
 	}{
 		"no rules": {
 			closed: "/manager/html, /manager/html 127.0.0.1, /manager/text/list, /manager/status/all, /manager/jmxproxy/?qry=x, /host-manager/html, " +
+				"http://localhost/examples/jsp/, http://shop.example/examples/jsp/ 127.0.0.1, " +
 				"/host-manager/text/add, /examples/jsp/, /examples/servlets/servlet/SessionExample, /wildfly-services/ejb/v1/invoke",
 			served: "/manager, /manager/, /manager/team, /manager/htmlx, /manager/team/html, /managers/html, /shop/manager/html, /examples/react, " +
-				"/examples/jsp/ 127.0.0.1, /examples/jsp/ ::1, /wildfly-services/",
+				"http://127.0.0.1:8000/examples/jsp/ 127.0.0.1, http://localhost/examples/jsp/ ::1, /wildfly-services/",
 		},
 		"allowlist": {
 			rules:  []fsm.Rule{{PathPrefix: "/manager", AllowClients: office}},
@@ -58,10 +59,11 @@ func TestManagementPagesNeedARuleThatNamesThem(t *testing.T) {
 			rules: []fsm.Rule{
 				{PathRegex: "^/pages/(.*)", RewritePath: "/$1", AllowClients: all},
 				{PathPrefix: "/app", ReplacePrefix: "/", AllowClients: all},
+				{PathPrefix: "/filemanager", ReplacePrefix: "/", AllowClients: all},
 				{PathPrefix: "/tomcat", ReplacePrefix: "/manager", AllowClients: office},
 				{PathPrefix: "/manager", ReplacePrefix: "/shop"},
 			},
-			closed: "/pages/manager/html, /app/manager/html", served: "/tomcat/html 10.0.0.1, /manager/html", denied: "/tomcat/html",
+			closed: "/pages/manager/html, /app/manager/html, /filemanager/manager/html", served: "/tomcat/html 10.0.0.1, /manager/html", denied: "/tomcat/html",
 		},
 		"rewrite to an open page": {
 			rules:  []fsm.Rule{{PathRegex: "^/pages/(.*)", RewritePath: "/$1"}, {PathPrefix: "/manager", AllowClients: office}},

@@ -81,7 +81,7 @@ func (t *Table) BypassesByHosts(old *fsm.Site, next *Table, site *fsm.Site, adde
 	for i := range t.rules.List {
 		r := &t.rules.List[i]
 		// A rule that leads elsewhere protects something that a host without the rule does not reach.
-		leadsElsewhere := (r.Action == "files" && !r.Forwards()) || r.Action == "respond" || cmp.Or(r.BalancerName, old.Balancer) != old.Balancer
+		leadsElsewhere := (r.Action == "files" && !r.Forwards()) || (r.Action == "respond" && !r.Rejects()) || cmp.Or(r.BalancerName, old.Balancer) != old.Balancer
 		if leadsElsewhere || !slices.ContainsFunc(oldNames, r.MayMatchHost) {
 			continue
 		}

@@ -86,6 +86,8 @@ func TestChangeThatOpensARuleIsRefused(t *testing.T) {
 		"wildcard alias":                {"mycluster shop.example,*.shop.example /", "", "rules: [ADMIN]", "through a.shop.example"},
 		"second host":                   {"shop localhost /;" + stockWorker, "", "SHOP_SITE, rules: [{hosts: [shop.example, hr.example], OFFICE}]", "for hr.example"},
 		"rejection":                     {stockWorker, "", "rules: [{hosts: [shop.example], path_prefix: /manager, action: reject}, {action: route}]", "rules[0].action restricts /manager"},
+		"fixed refusal":                 {stockWorker, "", "rules: [{hosts: [shop.example], path_prefix: /admin, action: respond, status: 403}]", "rules[0].action restricts /admin"},
+		"route before a fixed refusal":  {"", "", "rules: [{action: route}, {path_prefix: /a, action: respond, status: 403}]", "rules[1].action never"},
 		"pattern":                       {stockWorker, "", `rules: [{hosts: [shop.example], path_regex: '\.jsp$', client_certificate: required}]`, "restricts /.jsp"},
 		"login in an office":            {stockWorker, "", "rules: [{OFFICE}, {hosts: [shop.example], LOGIN}]", "rules[1].auth restricts"},
 		"rule passed over":              {stockWorker, "", "rules: [{action: route}, {hosts: [shop.example], action: route, compress: true, OFFICE}]", "rules[1].allow_clients restricts"},

@@ -15,11 +15,12 @@ import (
 // TCPHazards returns a refusal for each new access rule that is meant for a TCP listener, to which no rule applies.
 func TCPHazards(listeners []config.TrafficListener, before, after *fsm.State) (list []*endpoint.Error) {
 	for i, r := range after.Settings().Rules {
-		if inFile := ruleInFile(r); !inFile.RestrictsAccess() {
+		if !restrictsAccess(r) {
 			continue
 		}
 		at := slices.IndexFunc(listeners, func(l config.TrafficListener) bool { return l.IsTCP() && isMeantFor(&r, l, listeners, after) })
-		if at < 0 || slices.ContainsFunc(before.Settings().Rules, func(old fsm.Rule) bool { return haveSameConditions(&old, &r) }) {
+		isPredecessor := func(old fsm.Rule) bool { return restrictsAccess(old) && haveSameConditions(&old, &r) }
+		if at < 0 || slices.ContainsFunc(before.Settings().Rules, isPredecessor) {
 			continue
 		}
 		refusal := endpoint.Errorf(endpoint.Refused, "%s does not restrict the TCP listener %s, because rules apply only to HTTP", ruleName(i), listeners[at].Address).In(ruleName(i))
@@ -28,6 +29,8 @@ func TCPHazards(listeners []config.TrafficListener, before, after *fsm.State) (l
 	}
 	return list
 }
+
+func restrictsAccess(r fsm.Rule) bool { return new(ruleInFile(r)).RestrictsAccess() }
 
 // isMeantFor reports whether r names only the port or the balancer of a TCP listener. A rule for
 // all requests is meant for it too, unless the listener says who can connect.

@@ -142,6 +142,7 @@ func TestNewHostsMustNotEscapeAccessRules(t *testing.T) {
 		"an allowlist":            adding("shared.rules[0]: shared.rules[0].allow_clients restricts /admin of a site, but not under its new host www.a.example", guarded...),
 		"a login":                 adding(".auth restricts /admin", on(host, login)),
 		"a certificate":           adding(".client_certificate restricts /", on(host, fsm.Rule{PathPrefix: "/", ClientCertificate: "required"})),
+		"a fixed refusal":         adding(".action restricts /admin", on(host, below("/admin", fsm.Rule{Action: "respond", Status: 403}))),
 		"a rejected path":         adding(".action restricts /manager", on(host, below("/manager", reject))),
 		"a rejected pattern":      adding(".action restricts /.env", on(host, byRegex)),
 		"a rejected method":       adding(".action restricts /", on(host, byMethod)),

@@ -159,7 +159,7 @@ func TestModClusterFileAlone(t *testing.T) {
 // Advice that applies to nearly every configuration is a hint, which only the verbose report shows.
 func TestStockAdviceIsNoWarning(t *testing.T) {
 	r := migratetest.ConvertText(t, "Listen 80\nListen 6666\n<VirtualHost *:6666>\nEnableMCPMReceive\nRequire local\n</VirtualHost>\nProxyPass /a ajp://10.0.0.1/a\n")
-	if len(r.Warnings) > 0 || len(r.Hints) != 6 || strings.Contains(r.Report(false), "hint:") || !migratetest.ReportMentions(r, "hint: WebSockets") {
+	if len(r.Warnings) > 0 || len(r.Hints) != 7 || strings.Contains(r.Report(false), "hint:") || !migratetest.ReportMentions(r, "hint: WebSockets") {
 		t.Error(r.Report(true))
 	}
 }
@@ -226,6 +226,20 @@ func TestJkOptionsThatChangeThePathCauseAWarning(t *testing.T) {
 		r := migratetest.ConvertText(t, inVirtualHost("JkOptions "+option))
 		if strings.Contains(strings.Join(r.Warnings, "\n"), option[1:]+":") != want {
 			t.Errorf("%s: want warning %t, got %q", option, want, r.Warnings)
+		}
+	}
+}
+
+func TestPublishedManagerIsReportedUnlessItsRestrictionOpensIt(t *testing.T) {
+	const published = "Listen 80\nProxyPass /manager http://10.0.0.1:8080/manager\n"
+	for text, isReported := range map[string]bool{
+		published: true,
+		published + "<Location /manager>\nRequire ip 10.0.0.0/8\n</Location>\n": false,
+		"Listen 80\nProxyPass /filemanager http://10.0.0.1:8080/filemanager\n":  false,
+	} {
+		r := migratetest.ConvertText(t, text)
+		if got := strings.Contains(strings.Join(r.Warnings, "\n"), "{path_prefix: /manager, allow_clients: [NETWORK]}"); got != isReported {
+			t.Errorf("%s\nis reported: %t\n%s", text, got, r.Document)
 		}
 	}
 }

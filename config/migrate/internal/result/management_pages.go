@@ -17,7 +17,7 @@ func (b *Builder) reportManagementPages() {
 	for _, a := range management.Applications {
 		var naming []*yaml.Node
 		for _, rule := range rules {
-			if a.IsNamedIn(valueOf(rule, "path"), valueOf(rule, "path_prefix"), valueOf(rule, "path_regex")) {
+			if a.IsNamedBy(valueOf(rule, "path_regex"), valueOf(rule, "path"), valueOf(rule, "path_prefix")) {
 				naming = append(naming, rule)
 			}
 		}

@@ -82,6 +82,8 @@ func (tr *trace) addRewrite(forwarded *urlpath.Path, m *Matched) {
 		because := "the rewritten request"
 		if g.destination != nil {
 			because = "the balancer " + g.destination.Balancer + ", which can serve the request"
+		} else if !m.rewrites() && tr.request.OtherClient != nil {
+			because = "the other client that Forwarded names"
 		} else if !m.rewrites() {
 			because = "another value of a repeated header, cookie or parameter"
 		}

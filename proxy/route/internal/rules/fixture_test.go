@@ -25,7 +25,7 @@ func judge(s *Set, f *Request) (r response) {
 	if m.IsAmbiguous() {
 		return response{Verdict: Verdict{Why: reason.EmptySegment, Status: 400}}
 	}
-	r.Verdict = m.Judge(f.Client, f.HTTPS, f.Certificate)
+	r.Verdict = m.Judge(f.Client, nil, f.HTTPS, f.Certificate)
 	if r.Why == reason.Redirected {
 		r.Verdict, r.Location = r.Rule.Redirect(f)
 	}

@@ -13,7 +13,7 @@ func (m *Matched) Opens(a *management.Application) bool {
 		return false
 	}
 	isAboutIt := func(r *Rule) bool {
-		return a.IsNamedIn(r.Path, r.PathPrefix, r.PathRegex, r.ReplacePrefix, r.RewritePath)
+		return a.IsNamedBy(r.PathRegex, r.Path, r.PathPrefix, r.ReplacePrefix, r.RewritePath)
 	}
 	if a.NeedsNoAccessRule && slices.ContainsFunc(m.effective, isAboutIt) {
 		return true

@@ -34,7 +34,7 @@ func (m *Matched) Judge(client netip.Addr, otherClient *netip.Addr, isHTTPS, has
 		}
 	}
 	for r := range m.accessRules(keyAllowClients) {
-		if !containsClient(r.allowed, client, otherClient) {
+		if !containsAddr(r.allowed, client) || (otherClient != nil && !containsAddr(r.allowed, *otherClient)) {
 			return r.verdict(reason.NotAllowed, http.StatusForbidden)
 		}
 	}
