@@ -49,6 +49,7 @@ type modelRequest struct {
 	sentHost, sentPath   string
 	session              string // the route of a worker, or ""
 	isTester, isInOffice bool
+	forgedHeader         string // the forwarding header in which a client outside claims to be in the office, or ""
 }
 
 func (s modelSetUp) String() string {
@@ -105,7 +106,7 @@ func randomModelRule(r *rand.Rand) fsm.Rule {
 			rule.AllowClients = []string{"10.0.0.0/8"}
 		}
 	case 4:
-		rule.When, rule.Action = ofBalancer, "reject"
+		rule.When, rule.Action, rule.Status = ofBalancer, pickOne(r, []string{"reject", "respond"}), http.StatusForbidden
 	case 5, 6:
 		rule.When = ofBalancer
 		fallthrough
@@ -119,6 +120,7 @@ func randomModelRequest(r *rand.Rand, s modelSetUp) modelRequest {
 	q := modelRequest{host: pickOne(r, modelHosts), path: pickOne(r, modelPaths), isTester: r.IntN(3) == 0, isInOffice: r.IntN(3) == 0}
 	q.sentHost = pickOne(r, []string{q.host, strings.ToUpper(q.host), q.host + ":8080", q.host + "."})
 	q.sentPath = q.path
+	q.forgedHeader = pickOne(r, []string{"", "", "X-Forwarded-For", "Forwarded"})
 	if r.IntN(2) == 0 {
 		spelling := pickOne(r, [][2]string{{"/admin", "//admin"}, {"/admin", "/./admin"}, {"/admin", "/x/../admin"}, {"/admin", "/%61dmin"},
 			{"/admin", "/admin;x=1"}, {"/admin", "/x/..;/admin"}, {"/admin", "/x/%2e%2e/admin"}, {"/api", "//api"}, {"/shop", "/sh%6fp;x"}})
@@ -220,7 +222,7 @@ func (s modelSetUp) keepsSession(q modelRequest, x modelWorker) bool {
 // isDenied reports whether the access rules for a balancer deny q.
 func (s modelSetUp) isDenied(q modelRequest, balancer string) bool {
 	return slices.ContainsFunc(s.rules, func(rule fsm.Rule) bool {
-		return q.matches(rule, balancer) && (rule.Action == "reject" || (rule.AllowClients != nil && !q.isInOffice))
+		return q.matches(rule, balancer) && (rule.Status == http.StatusForbidden || (rule.AllowClients != nil && !q.isInOffice))
 	})
 }
 
@@ -262,9 +264,16 @@ func (q modelRequest) send(table *Table) (worker string, headers http.Header) {
 		cookies = append(cookies, "beta=1")
 	}
 	f := NewFacts(q.sentHost, Path{}, cookies)
-	f.Client = netip.MustParseAddr("192.0.2.1")
-	if q.isInOffice {
-		f.Client = netip.MustParseAddr("10.0.0.1")
+	office, outside := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("192.0.2.1")
+	switch {
+	case q.isInOffice:
+		f.Client = office
+	case q.forgedHeader == "X-Forwarded-For":
+		f.Client, f.OtherClient = office, &outside
+	case q.forgedHeader == "Forwarded":
+		f.Client, f.OtherClient = outside, &office
+	default:
+		f.Client = outside
 	}
 	var m Matched
 	if _, why := table.ParseTarget(&f, &m, q.sentPath, PathOptions{}, nil); why != None {
