@@ -43,5 +43,9 @@ func (s *Server) roleWithoutToken(r *http.Request, need permission) (string, err
 
 // LocalUserAdvice tells a user of the replica's host how to get the admin role, if no tokens are configured.
 func LocalUserAdvice() string {
-	return "use sudo, join the group " + localuser.GroupName() + ", or set admin.tokens_file"
+	group := localuser.GroupName()
+	if group == "root" {
+		return "use sudo, or set admin.tokens_file"
+	}
+	return "use sudo, join the group " + group + ", or set admin.tokens_file"
 }
