@@ -330,14 +330,16 @@ var nginxProbes = map[string][]nginxProbe{
 	},
 	"proxy_next_upstream": {
 		{
-			do:   onAnyWorker(requesting("GET /busy-once")),
-			both: proxyFacts{"status": "200", "attempts": "2"},
+			do:      onAnyWorker(requesting("GET /busy-once")),
+			nginx:   proxyFacts{"status": "200", "attempts": "2"},
+			quorate: proxyFacts{"status": "503", "attempts": "1"},
+			stated:  "after a 5xx response",
 		},
 		{
 			do:      onAnyWorker(requesting("GET /hang-once")),
 			nginx:   proxyFacts{"status": "200", "attempts": "2"},
 			quorate: proxyFacts{"status": "504", "attempts": "1"},
-			stated:  "never does so after a response timeout",
+			stated:  "or after a response timeout",
 		},
 		{
 			do:   afterStopping(repeating(2, "worker", requesting("GET /")), "10.0.0.11:8080"),
