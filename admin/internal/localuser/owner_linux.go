@@ -70,6 +70,7 @@ func ownerByProc(local, remote *net.TCPAddr) (uid int, found bool) {
 	if err != nil {
 		return 0, false
 	}
+	//lint:ignore SA1019 Its replacement is netlink, which has failed.
 	for _, read := range []func() (procfs.NetTCP, error){proc.NetTCP, proc.NetTCP6} {
 		sockets, _ := read() // a host can lack IPv6
 		for _, s := range sockets {
