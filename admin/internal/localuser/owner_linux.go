@@ -15,7 +15,8 @@ const isSupported = true
 // socketOwner returns the user of the connected socket with the given addresses. It does not find a socket that
 // its process has closed, because the kernel reports root as the owner of that.
 func socketOwner(local, remote *net.TCPAddr) (uid int, found bool) {
-	if uid, found = ownerByNetlink(local, remote); found {
+	uid, found = ownerByNetlink(local, remote)
+	if found {
 		return uid, true
 	}
 	return ownerByProc(local, remote) // sock_diag is an optional part of the kernel
