@@ -70,6 +70,30 @@ func TestAllowClientsBehindTrustedProxy(t *testing.T) {
 	}
 }
 
+func TestRedirectToAForwardedHostIsNotStored(t *testing.T) {
+	r := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
+	r.setRules(fsm.Rule{Path: "/old", Action: "redirect", Status: 301, To: "https://new.example/"},
+		fsm.Rule{PathPrefix: "/login", RedirectToHTTPS: new(true)},
+		fsm.Rule{ResponseHeaders: fsm.HeaderChanges{Set: headerPairs("Cache-Control", "max-age=60")}})
+	const forged = "X-Forwarded-Host: other.example"
+	for _, c := range []struct {
+		path  string
+		lines []string
+		want  string
+	}{
+		{"/login", nil, "https://localhost/login max-age=60"},
+		{"/login", []string{"X-Forwarded-Host: LOCALHOST:80"}, "https://LOCALHOST/login max-age=60"},
+		{"/login", []string{forged}, "https://other.example/login no-store"},
+		{"/login", []string{forged, "Forwarded: for=192.0.2.1;host=localhost"}, "https://localhost/login max-age=60"},
+		{"/old", []string{forged}, "https://new.example/ max-age=60"},
+	} {
+		a := r.get(c.path, c.lines...)
+		if got := a.Header.Get("Location") + " " + a.Header.Get("Cache-Control"); got != c.want {
+			t.Errorf("%s with %q: got %s, want %s", c.path, c.lines, got, c.want)
+		}
+	}
+}
+
 // An originRig is a Proxy with every component that uses the client's address or scheme: a
 // redirecting listener, an HTTP worker, an AJP worker and an access log.
 type originRig struct {

@@ -2,8 +2,10 @@ package proxy
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/proxy/answer"
+	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/local"
 )
@@ -47,6 +49,9 @@ func (w *responseWriter) writeLocal(r *local.Response) {
 		x.matched.DropForeignChanges()
 	} else {
 		x.matched.DropContentChanges(r.Status)
+	}
+	if x.redirectsToForwardedHost(r) {
+		x.matched.DropLifetimeChanges()
 	}
 	var err error
 	if code := grpcCodeFor(r.Status, r.Cause); x.grpc && code != 0 {
@@ -101,4 +106,15 @@ func (w *responseWriter) build(status int, lines string, extra ...string) []byte
 		panic("quorate generated a malformed response: " + string(head))
 	}
 	return w.rewrite(&x.resp, head, nil)
+}
+
+// redirectsToForwardedHost reports whether r redirects to a host that only a forwarding header has named. No cache may
+// store such a response, because a front end can pass on a client's header.
+func (x *exchange) redirectsToForwardedHost(r *local.Response) bool {
+	if r.Status/100 != 3 {
+		return false
+	}
+	host := forwarded.HostOf(x.origin.Host)
+	namesHost := func(header string) bool { return strings.Contains(strings.ToLower(header), strings.ToLower(host)) }
+	return !strings.EqualFold(host, forwarded.HostOf(x.req.host())) && slices.ContainsFunc(r.Headers, namesHost)
 }

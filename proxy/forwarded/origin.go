@@ -125,7 +125,7 @@ func (o *Origin) ServerPort() int {
 // applyProxyHeaders updates o from X-Forwarded-For, -Proto, -Host and -Port, falling back to the
 // Forwarded header. A client can forge whichever of the two header families the front-end proxy
 // does not write. Most proxies write X-Forwarded-For, so Forwarded supplies the client and the host
-// only if X-Forwarded-For is absent.
+// exactly if X-Forwarded-For is absent.
 func (o *Origin) applyProxyHeaders() {
 	direct := *o
 	h, wellFormed := o.parseForwarded()
@@ -144,7 +144,9 @@ func (o *Origin) applyProxyHeaders() {
 	scheme := o.firstHopValue(http1.XForwardedProto, hops)
 	host := o.firstHopValue(http1.XForwardedHost, hops)
 	port := o.firstHopValue(http1.XForwardedPort, hops)
-	o.setHost(host)
+	if hops > 0 || h.host == "" {
+		o.setHost(host)
+	}
 	if portNumber(port) > 0 {
 		o.AskedPort = port
 	}
