@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strings"
 	"time"
 
@@ -110,7 +111,7 @@ type authorizer func(w http.ResponseWriter, r *http.Request, need permission) (c
 // authorize is the authorizer of the API.
 func (s *Server) authorize(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
 	change := changesState(r)
-	marked := r.Header.Get("X-Quorate-Request") == "1"
+	marked := isMarked(r)
 	if isCrossSiteFetch(r) {
 		return caller{}, s.reject(r, endpoint.Forbidden, "cross-site requests are not allowed")
 	}
@@ -222,6 +223,14 @@ func isCrossSiteFetch(r *http.Request) bool {
 	mode := r.Header.Get("Sec-Fetch-Mode")
 	isOtherOrigin := site == "cross-site" || site == "same-site"
 	return isOtherOrigin && mode != "" && mode != "navigate"
+}
+
+func isMarked(r *http.Request) bool { return r.Header.Get("X-Quorate-Request") == "1" }
+
+// isFromOwnPage reports whether a browser has followed a link of the console.
+func isFromOwnPage(r *http.Request) bool {
+	page, err := url.Parse(r.Referer())
+	return r.Header.Get("Sec-Fetch-Site") == "same-origin" || (err == nil && page.Host != "" && page.Host == r.Host)
 }
 
 func (s *Server) listensOnLoopback() bool {

@@ -409,6 +409,8 @@ var (
 
 	// GetBackup downloads a [backup](backup.md).
 	//
+	// Without a token, the request needs the header `X-Quorate-Request: 1`.
+	//
 	// If no quorum has confirmed the state, the `Age` header gives an upper bound on its age in
 	// seconds.
 	GetBackup = endpoint.Endpoint[endpoint.None, endpoint.None]{

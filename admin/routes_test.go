@@ -400,10 +400,7 @@ func TestAdminRoutesCheckTheHost(t *testing.T) {
 			}
 		}
 	}
-	if a := get(t, s.url+"/api/v1/backup"); a.code != 200 {
-		t.Errorf("backup by IP address, without any header: %d", a.code)
-	}
-	if a := get(t, s.url+"/api/v1/backup", "Host", "lb1.example", userHeader, "ops"); a.code != 200 {
+	if a := get(t, s.url+"/api/v1/backup", "Host", "lb1.example", userHeader, "ops", "X-Quorate-Request", "1"); a.code != 200 {
 		t.Errorf("backup from the command line by host name: %d", a.code)
 	}
 	if a := get(t, s.url+"/metrics", "Host", "lb1.example"); a.code != 200 {
@@ -510,4 +507,23 @@ func FuzzDecodeJSON(f *testing.F) {
 			t.Error("trailing data was accepted")
 		}
 	})
+}
+
+func TestApplicationThatFetchesURLsGetsNoBackup(t *testing.T) {
+	s := startFullServer(t, func(*Config) {})
+	for sender, c := range map[string]struct {
+		header []string
+		code   int
+	}{
+		"an application":            {nil, 403},
+		"a redirected application":  {[]string{"Referer", "http://elsewhere.example/"}, 403},
+		"a link on another site":    {[]string{"Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate"}, 403},
+		"a script of the operator":  {[]string{"X-Quorate-Request", "1"}, 200},
+		"the console":               {[]string{"Sec-Fetch-Site", "same-origin"}, 200},
+		"the console of plain HTTP": {[]string{"Referer", s.url + "/settings"}, 200},
+	} {
+		if a := get(t, s.url+"/api/v1/backup", c.header...); a.code != c.code {
+			t.Errorf("%s: status %d, want %d", sender, a.code, c.code)
+		}
+	}
 }
