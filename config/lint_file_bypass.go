@@ -20,12 +20,19 @@ type fileBypassCheck struct {
 	probes int
 }
 
-// warnOfFileBypasses warns about restricted files that clients can still request through an
+// A FileBypass is a file that a rule restricts, and that another URL serves without a restriction.
+type FileBypass struct {
+	Rule, ServedBy int    // indexes in shared.rules
+	Key            string // the access key of Rule
+	File           string
+	Host, Path     string // of the other URL; the host is "" if it does not matter, and "*" for those that no rule lists
+}
+
+// FileBypasses returns one bypass for each rule whose files clients can still request through an
 // overlapping root or under another host name.
-func (l *loader) warnOfFileBypasses() {
-	rules := l.cfg.Shared.Rules
+func FileBypasses(rules []Rule) (list []FileBypass) {
 	if !slices.ContainsFunc(rules, func(r Rule) bool { return r.Action == "files" }) {
-		return
+		return nil
 	}
 	c := fileBypassCheck{rules: scopeIndex{}}
 	var restricting []*scope
@@ -44,21 +51,16 @@ func (l *loader) warnOfFileBypasses() {
 			restricting = append(restricting, s)
 		}
 	}
-	found := 0
 	for _, r := range restricting {
-		if text := c.describeBypass(r); text != "" && found < maxWarnings {
-			found++
-			key := ".path_prefix"
-			if r.Path != "" {
-				key = ".path"
-			}
-			l.warn(indexPath("shared.rules", r.index)+key, text)
+		if x, found := c.findBypass(r); found {
+			list = append(list, x)
 		}
 	}
+	return list
 }
 
-// describeBypass describes one way around the restriction of rule r, or returns "".
-func (c *fileBypassCheck) describeBypass(r *scope) string {
+// findBypass returns one way around the restriction of rule r.
+func (c *fileBypassCheck) findBypass(r *scope) (x FileBypass, found bool) {
 	for _, own := range c.files {
 		start := deeperPath(r.firstPath(), own.firstPath())
 		if start == "" || c.probes > maxFileProbes || !r.mayOverlap(own) {
@@ -70,22 +72,32 @@ func (c *fileBypassCheck) describeBypass(r *scope) string {
 				continue
 			}
 			if host := c.findHost(r, other, file, nil); host != "" {
-				text := "restricts " + file + ", but " + indexPath("shared.rules", other.index) + " serves it without a restriction as " + other.pathOf(file)
-				if host != "*" {
-					text += " on " + host
-				} else if len(r.hosts) > 0 {
-					text += " on other hosts"
+				if host == "*" && len(r.hosts) == 0 {
+					host = ""
 				}
-				return text + "; restrict that path too, or move the files to a separate root"
+				return FileBypass{Rule: r.index, ServedBy: other.index, Key: restrictingKey(r.Rule), File: file, Host: host, Path: other.pathOf(file)}, true
 			}
 		}
 	}
-	return ""
+	return x, false
+}
+
+// restrictingKey returns a key with which r restricts access.
+func restrictingKey(r *Rule) string {
+	switch {
+	case (&Rule{Auth: r.Auth}).RestrictsAccess():
+		return "auth"
+	case (&Rule{AllowClients: r.AllowClients}).RestrictsAccess():
+		return "allow_clients"
+	case (&Rule{ClientCertificate: r.ClientCertificate}).RestrictsAccess():
+		return "client_certificate"
+	}
+	return "action"
 }
 
 // findHost returns a host on which the rule server provides the file and the rule restriction
-// restricts it, or "" if there is none. A nil restriction stands for unrestricted access. The
-// simulated request otherwise resembles one that r matches.
+// restricts it, or "" if there is none. A nil restriction stands for unrestricted access that no
+// rule states. The simulated request otherwise resembles one that r matches.
 func (c *fileBypassCheck) findHost(r, server *scope, file string, restriction *scope) string {
 	request := r.sampleRequest(true)
 	request.Path = server.pathOf(file)
@@ -100,11 +112,18 @@ func (c *fileBypassCheck) findHost(r, server *scope, file string, restriction *s
 			break
 		}
 		request.Hosts = []string{host}
-		if s, by := decidingRules(c.rules.covering(newScope(&request, 0))); s == server && by == restriction {
+		matching := c.rules.covering(newScope(&request, 0))
+		isStated := restriction == nil && slices.ContainsFunc(matching, (*scope).onlyAllowsAll)
+		if s, by := decidingRules(matching); s == server && by == restriction && !isStated {
 			return host
 		}
 	}
 	return ""
+}
+
+// onlyAllowsAll reports whether the rule serves nothing itself, but says that its requests are open to all clients.
+func (s *scope) onlyAllowsAll() bool {
+	return s.Action == "" && slices.Equal(s.AllowClients, []string{"all"})
 }
 
 // decidingRules returns, of the rules that match a request, the first with an action other than

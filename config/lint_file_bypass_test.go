@@ -1,11 +1,11 @@
 package config
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 )
 
-func TestFileBypassCausesWarning(t *testing.T) {
+func TestFileBypassIsFound(t *testing.T) {
 	const (
 		login  = "auth: {type: basic, file: /etc/users}"
 		secret = "path_prefix: /secret, " + login
@@ -16,15 +16,16 @@ func TestFileBypassCausesWarning(t *testing.T) {
 		want  string
 		rules []string
 	}{
-		{"shared.rules[0].path_prefix: /secret: restricts /www/secret, but shared.rules[1] serves it without a restriction as /pub/secret;", []string{secret, public + "/www", site}},
-		{"as /pub;", []string{secret, public + "/www/secret/a/", site}},
-		{"as /private;", []string{secret + ", replace_prefix: /, action: files, root: /www/private", site}},
-		{"as /pub/a.txt;", []string{"path: /a.txt, action: reject", public + "/www", site}},
-		{"as /pub/;", []string{public + "/www, auth: {type: none}", site + ", " + login}},
-		{"as /secret on other hosts;", []string{"hosts: [a.example], " + secret, site}},
-		{"as /secret on b.example;", []string{"hosts: [a.example], " + secret, "hosts: [a.example, b.example], " + site}},
-		{"as / on b.example;", []string{"hosts: [a.example], allow_clients: [10.0.0.0/8], " + site, "hosts: [b.example], " + site}},
+		{"0.auth /www/secret: 1 /pub/secret", []string{secret, public + "/www", site}},
+		{"0.auth /www/secret/a: 1 /pub", []string{secret, public + "/www/secret/a/", site}},
+		{"0.auth /www/private: 1 /private", []string{secret + ", replace_prefix: /, action: files, root: /www/private", site}},
+		{"0.action /www/a.txt: 1 /pub/a.txt", []string{"path: /a.txt, action: reject", public + "/www", site}},
+		{"1.auth /www/: 0 /pub/", []string{public + "/www, auth: {type: none}", site + ", " + login}},
+		{"0.auth /www/secret: 1 */secret", []string{"hosts: [a.example], " + secret, site}},
+		{"0.auth /www/secret: 1 b.example/secret", []string{"hosts: [a.example], " + secret, "hosts: [a.example, b.example], " + site}},
+		{"0.allow_clients /www/: 1 b.example/", []string{"hosts: [a.example], allow_clients: [10.0.0.0/8], " + site, "hosts: [b.example], " + site}},
 		{"", []string{secret, site}},
+		{"", []string{secret, public + "/www", site, "path_prefix: /pub/secret, allow_clients: [all]"}},
 		{"", []string{secret, public + "/www2", site}},
 		{"", []string{secret, public + "/www/assets", site}},
 		{"", []string{secret, "path_prefix: /pub/secret, action: reject", public + "/www", site}},
@@ -35,9 +36,12 @@ func TestFileBypassCausesWarning(t *testing.T) {
 		{"", []string{"hosts: [old.example], action: reject", site}},
 		{"", []string{"path_prefix: /a, methods: [POST], action: reject", public + "/www", site}},
 	} {
-		got := strings.Join(loadRuleLines(t, x.rules...).Warnings, "\n")
-		if strings.Contains(got, "without a restriction") != (x.want != "") || !strings.Contains(got, x.want) {
-			t.Errorf("%q: warnings %q, want %q", x.rules, got, x.want)
+		var got string
+		for _, b := range FileBypasses(loadRuleLines(t, x.rules...).Shared.Rules) {
+			got += fmt.Sprintf("%d.%s %s: %d %s%s", b.Rule, b.Key, b.File, b.ServedBy, b.Host, b.Path)
+		}
+		if got != x.want {
+			t.Errorf("%q: got %q, want %q", x.rules, got, x.want)
 		}
 	}
 }

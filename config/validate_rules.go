@@ -22,7 +22,6 @@ func (l *loader) checkRules() {
 	l.warnOfShadowedKeys()
 	l.warnOfRestrictionsLostForHosts()
 	l.warnOfUnprotectedParents()
-	l.warnOfFileBypasses()
 	l.warnOfRedirectLoops()
 	l.noteUncheckedPatterns()
 	if !l.cfg.isForCluster() {

@@ -97,11 +97,11 @@ func describeLifted(x route.LiftedRule) OpenRule {
 // therefore continues one with the same paths and a common host. Its values and its other conditions can differ, so that
 // an operator can narrow an allowlist or extend a blocklist during an incident.
 type earlierRules struct {
-	rules      []fsm.Rule
-	search     *route.BypassSearch
-	byPlace    map[rulePlace][]int
-	overridden map[accessKey]bool
-	taken      map[accessKey]bool
+	rules   []fsm.Rule
+	search  *route.BypassSearch
+	byPlace map[rulePlace][]int
+	causes  map[accessKey]openCause // of the rules that are open regardless of the workers
+	taken   map[accessKey]bool
 }
 
 // A rulePlace is the paths of a rule and one of its hosts, or "" if it has none.
@@ -125,14 +125,14 @@ func placesOf(r *fsm.Rule) (list []rulePlace) {
 
 func newEarlierRules(t *route.Table) *earlierRules {
 	e := &earlierRules{rules: t.State().Settings().Rules, search: route.NewBypassSearch(t),
-		byPlace: map[rulePlace][]int{}, overridden: map[accessKey]bool{}, taken: map[accessKey]bool{}}
+		byPlace: map[rulePlace][]int{}, causes: map[accessKey]openCause{}, taken: map[accessKey]bool{}}
 	for i := range e.rules {
 		for _, place := range placesOf(&e.rules[i]) {
 			e.byPlace[place] = append(e.byPlace[place], i)
 		}
 	}
-	for _, x := range overriddenRestrictions(t.State()) {
-		e.overridden[accessKey{x.Rule, x.Key}] = true
+	for _, x := range slices.Backward(openByRulesAlone(t.State())) { // a rule that never takes effect is open in every way
+		e.causes[accessKey{x.Rule, x.Key}] = x.cause
 	}
 	return e
 }
@@ -152,8 +152,11 @@ func (e *earlierRules) takePredecessor(r *fsm.Rule, x OpenRule) bool {
 }
 
 func (e *earlierRules) wasOpen(at accessKey, x OpenRule) bool {
-	if e.overridden[at] || x.isOverridden {
-		return e.overridden[at]
+	if e.causes[at] == earlierRule {
+		return true
+	}
+	if x.cause != otherURL {
+		return e.causes[at] == x.cause
 	}
 	// Retiring a name can leave its rule behind. The name then reaches applications that the rule has never protected.
 	if x.Host != x.DeniedHost && e.search.GuardsOtherResource(at.rule, x.RuleBypass) {

@@ -17,14 +17,23 @@ import (
 
 // An OpenRule is an access key of a rule that never takes effect, or that clients can avoid with another URL.
 type OpenRule struct {
-	route.RuleBypass // only Rule and Key are set if the key is overridden
+	route.RuleBypass // only Rule and Key are set unless the cause is otherURL
 
 	Effect string
 
-	remedy       string
-	exemption    string // a rule that keeps the other request open on purpose, or ""
-	isOverridden bool
+	remedy    string
+	exemption string // a rule that keeps the other request open on purpose, or ""
+	cause     openCause
 }
+
+// An openCause is the reason why a rule is open.
+type openCause uint8
+
+const (
+	otherURL     openCause = iota // another URL reaches the same page of a worker
+	earlierRule                   // an earlier rule always takes precedence
+	otherFileURL                  // another URL serves the same file
+)
 
 // OpenRules lists the open rules of a table in their order, without those whose bypass a site or rule states. cost is
 // the work that this took; see route.BypassSearch.Cost.
@@ -46,14 +55,7 @@ func OpenRulesOfFile(c *config.Config) []OpenRule {
 
 // findOpenRules is like OpenRules, but includes the stated bypasses.
 func findOpenRules(t *route.Table, search *route.BypassSearch) (list []OpenRule) {
-	for _, x := range overriddenRestrictions(t.State()) {
-		list = append(list, OpenRule{
-			RuleBypass:   route.RuleBypass{Rule: x.Rule, Key: x.Key},
-			Effect:       fmt.Sprintf("%s.%s never takes effect, because %s matches the same requests and takes precedence", ruleName(x.Rule), x.Key, ruleName(x.By)),
-			remedy:       fmt.Sprintf("Move %s before %s, or remove its %s", ruleName(x.Rule), ruleName(x.By), x.Key),
-			isOverridden: true,
-		})
-	}
+	list = openByRulesAlone(t.State())
 	for _, x := range search.All() {
 		list = append(list, OpenRule{RuleBypass: x, Effect: describeBypass(x), remedy: remedyForBypass(x), exemption: exemptionFor(x)})
 	}
@@ -61,12 +63,43 @@ func findOpenRules(t *route.Table, search *route.BypassSearch) (list []OpenRule)
 	return list
 }
 
-func overriddenRestrictions(s *fsm.State) []config.OverriddenRestriction {
+// openByRulesAlone returns the open rules that do not depend on the workers.
+func openByRulesAlone(s *fsm.State) (list []OpenRule) {
 	rules := make([]config.Rule, len(s.Settings().Rules))
 	for i, r := range s.Settings().Rules {
 		rules[i] = ruleInFile(r)
 	}
-	return config.OverriddenRestrictions(rules)
+	for _, x := range config.OverriddenRestrictions(rules) {
+		list = append(list, OpenRule{
+			RuleBypass: route.RuleBypass{Rule: x.Rule, Key: x.Key},
+			Effect:     fmt.Sprintf("%s.%s never takes effect, because %s matches the same requests and takes precedence", ruleName(x.Rule), x.Key, ruleName(x.By)),
+			remedy:     fmt.Sprintf("Move %s before %s, or remove its %s", ruleName(x.Rule), ruleName(x.By), x.Key),
+			cause:      earlierRule,
+		})
+	}
+	for _, x := range config.FileBypasses(rules) {
+		list = append(list, describeFileBypass(x))
+	}
+	return list
+}
+
+func describeFileBypass(x config.FileBypass) OpenRule {
+	url, exemption := textfmt.Plain(x.Path), fmt.Sprintf("path_prefix: %q, allow_clients: [all]", x.Path)
+	if x.Host != "" {
+		exemption = fmt.Sprintf("hosts: [%q], %s", x.Host, exemption)
+	}
+	if x.Host == "*" {
+		url += " on other hosts"
+	} else if x.Host != "" {
+		url += " on " + x.Host
+	}
+	return OpenRule{
+		RuleBypass: route.RuleBypass{Rule: x.Rule, Key: x.Key},
+		Effect:     fmt.Sprintf("%s.%s restricts %s, but %s serves it without a restriction as %s", ruleName(x.Rule), x.Key, textfmt.Plain(x.File), ruleName(x.ServedBy), url),
+		remedy:     "Restrict that path too, or move the files to a separate root",
+		exemption:  "{" + exemption + "}",
+		cause:      otherFileURL,
+	}
 }
 
 func ruleName(index int) string { return fmt.Sprintf("shared.rules[%d]", index) }
