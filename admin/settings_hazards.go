@@ -7,8 +7,8 @@ import (
 // forceHint ends the hint of a refusal that --force overrides.
 const forceHint = "--force (force=true in the API) applies the change anyway"
 
-// checkHazards refuses commands that send requests to another site or past an access rule. For a dry run or a
-// forced change, it describes them in out instead.
+// checkHazards refuses commands that send requests to another site or past an access rule, or that leave out workers.
+// For a dry run or a forced change, it describes them in out instead.
 func (s *Server) checkHazards(st, after *fsm.State, text []byte, q *SettingsRequest, out *Settings) error {
 	hazards := append(s.cfg.Operate.Hazards(st, after), s.cfg.Operate.Fixed.Hazards(text, st, after)...)
 	if len(hazards) == 0 {
@@ -29,7 +29,7 @@ func (s *Server) checkHazards(st, after *fsm.State, text []byte, q *SettingsRequ
 	}
 	if !q.Force {
 		out.NeedsForce = true
-		out.Doubts = append(out.Doubts, "this change sends requests to another site or past an access rule, so it requires --force")
+		out.Doubts = append(out.Doubts, "this change has the hazards above, so it requires --force")
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ func TestHazardsRequireForce(t *testing.T) {
 		{Code: endpoint.Refused, Detail: "b is open", Hint: "Close b"},
 	}
 	const first, second = "after this change, a is open. Close a", "after this change, b is open. Close b"
-	const needsForce = "this change sends requests to another site or past an access rule, so it requires --force"
+	const needsForce = "this change has the hazards above, so it requires --force"
 	for name, c := range map[string]struct {
 		hazards int
 		request SettingsRequest

@@ -42,6 +42,7 @@ func (t applier) applySchema() {
 	if !hadHosts && t.c.Version >= explicitSchema {
 		t.rememberHosts(t.hostsInUse()) // the names that have been protected so far
 	}
+	keepsServing := t.c.Version >= siteRequiredSchema && t.needsServeWithoutSite()
 	c.Schema = t.c.Version
 	t.putCluster(c)
 	if was < departuresSchema && c.Schema >= departuresSchema {
@@ -75,7 +76,14 @@ func (t applier) applySchema() {
 	if t.c.Settings != nil {
 		t.adoptSettings(t.c.Settings)
 	}
-	t.addEvent(Event{Detail: "version " + strconv.Itoa(int(was)) + " -> " + strconv.Itoa(int(c.Schema))})
+	detail := "version " + strconv.Itoa(int(was)) + " -> " + strconv.Itoa(int(c.Schema))
+	if keepsServing {
+		settings := *t.Settings()
+		settings.ServeWithoutSite = true
+		t.adoptSettings(&settings)
+		detail += ", serve_without_site false -> true"
+	}
+	t.addEvent(Event{Detail: detail})
 	for _, b := range t.Balancers() {
 		t.followMajority(b.Name)
 	}

@@ -156,6 +156,9 @@ func (r *restorePlanner) restoreSettings() (rejection string) {
 	if r.backup.Schema() < 2 {
 		want = want.Raised(r.state.Settings())
 	}
+	if r.state.Schema() >= siteRequiredSchema && r.backup.needsServeWithoutSite() {
+		want.ServeWithoutSite = true // as the finalization would have done
+	}
 	want.Voters = r.state.Settings().Voters
 	return r.add(Command{Op: OpSettings, Settings: &want})
 }

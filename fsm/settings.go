@@ -37,6 +37,7 @@ type Settings struct {
 	ACME              ACMESettings  // requires schema version 4
 	Zones             []Zone        // requires schema version 6
 	Sites             []Site        // requires schema version 8
+	ServeWithoutSite  bool          // requires schema version 11; see State.RequiresSite
 }
 
 // Affinity is shared.affinity. Nil pointers and empty names mean auto.
@@ -94,6 +95,9 @@ var settingsFields = fieldTable[Settings]{
 			newField("zones", func(s *Settings) *[]Zone { return &s.Zones }, zonesCodec, nil, checkZones),
 			sinceSchema(declaredSitesSchema, fieldTable[Settings]{
 				newField("sites", func(s *Settings) *[]Site { return &s.Sites }, sitesCodec, nil, checkSites),
+				sinceSchema(siteRequiredSchema, fieldTable[Settings]{
+					newField("serve_without_site", func(s *Settings) *bool { return &s.ServeWithoutSite }, boolCodec, false, nil),
+				}),
 			}),
 		}),
 	}),

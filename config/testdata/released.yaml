@@ -80,6 +80,7 @@ shared:                           # the same on all replicas: held in the log. R
   applications: []
   zones: []
   sites: []
+  serve_without_site: false
   floating_ips: []
   acme: {hosts: [], email: "", accept_terms: false, directory: auto, profile: "", challenges: auto, eab_key_id: ""}
 

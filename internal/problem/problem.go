@@ -16,6 +16,7 @@ const (
 	HostUnregistered       = "host_unregistered"
 	RequestsWaiting        = "requests_waiting"
 	ApplicationUnpublished = "application_unpublished"
+	WorkerWithoutSite      = "worker_without_site"
 	AliasesDiffer          = "aliases_differ"
 	AccessRuleOpen         = "access_rule_open"
 	WorkersDisagree        = "workers_disagree"
@@ -241,6 +242,10 @@ var kinds = []Kind{
 		"Clients keep asking for an application under a name that its workers do not list, or at a path that no rule sends to its balancer, and receive 404. The application has had no other users since the replicas started, or since the rules last changed.",
 		"Run `quorate why URL` to see the cause. If the workers lack the name, add it to their aliases.",
 		"Or declare the site or extend the rule, with `quorate config apply`. A cluster with only one site can set `shared.use_alias: false`. If the 404 is intended, add a `reject` rule.", "sites.md#finding-an-unpublished-application"},
+	{WorkerWithoutSite, Warning, noEffect,
+		"Sites are declared, and a worker has neither a site nor an alias, so it gets no requests. It has probably started without its `balancer` setting.",
+		"Restart the worker with the balancer of its site, or give it an alias.",
+		"Or declare a site for its balancer, with `quorate config apply`. To let such workers serve the undeclared host names, set `shared.serve_without_site: true`.", "sites.md#workers-without-a-site"},
 	{AliasesDiffer, Warning, noEffect,
 		"Going by the workers' aliases, the requests for a declared site reach another application: the workers of another site in the same balancer, or the default virtual host of a worker that has several.",
 		"This is normal while a worker registers its virtual hosts. Otherwise, add every host of the site as an alias on a worker with several virtual hosts. If the workers of two sites share a balancer, give each site one of its own.",

@@ -27,6 +27,7 @@ func (l *localRunner) changeAlias(ctx context.Context) (who string, err error) {
 		return forum.host, err
 	}
 	requiresAlias := slices.ContainsFunc(settings.Keys, func(k admin.SharedKey) bool { return strings.HasSuffix(k.Key, "use_alias") && k.Value == "true" })
+	requiresAlias = requiresAlias || l.features.Has(feature.DeclaredSites)
 	names, workers := []string{forum.oldWorker, forum.newWorker}, make([]*worker, 2)
 	defer func() {
 		err = errors.Join(err, l.removePortals(ctx, slices.DeleteFunc(workers, func(w *worker) bool { return w == nil })))

@@ -27,6 +27,8 @@ var operatorFaults = []Fault{
 	{Name: "lose-application", Text: "an application's only worker crashes and is removed; the outage is forgotten and restored", inject: (*localRunner).loseApplication},
 	{Name: "stop-site", Text: "the only worker of a host name shuts down; the name is forgotten and restored", inject: (*localRunner).stopSite, unsupported: requireOneVersion},
 	{Name: "change-alias", Text: "two workers add a host name in turn, and remove it again, while leaders are killed", inject: (*localRunner).changeAlias, unsupported: requireOneVersion},
+	{Name: "lose-balancer", Text: "a site's worker starts without its balancer, and `serve_without_site` is set and unset, while leaders are killed",
+		inject: (*localRunner).loseBalancer, unsupported: requireFeature(feature.DeclaredSites)},
 }
 
 func (l *localRunner) reloadChanged(ctx context.Context) (string, error) {

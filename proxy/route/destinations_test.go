@@ -60,7 +60,7 @@ func TestRequestPassesTheAccessRulesOfTheBalancerThatServesIt(t *testing.T) {
 		w := newFixture()
 		w.change(t, func(s *fsm.Settings) {
 			s.Sites = []fsm.Site{{Hosts: []string{"shop.example"}, Path: "/", Balancer: "shop"}, {Hosts: []string{"api.example"}, Path: "/", Balancer: "api"}}
-			s.Rules = c.rules
+			s.Rules, s.ServeWithoutSite = c.rules, true
 		})
 		for balancer, path := range map[string]string{"shop": "/", "api": "/api", "intranet": "/", "beta": "/tools"} {
 			w.startIn(t, balancer, balancer, "localhost", path)

@@ -41,6 +41,8 @@ type modelSetUp struct {
 	workers []modelWorker // from the oldest to the newest
 	sites   []fsm.Site
 	rules   []fsm.Rule
+
+	servesWithoutSite bool
 }
 
 // A modelRequest has a canonical host and path, and the spellings that the client sends.
@@ -53,7 +55,7 @@ type modelRequest struct {
 }
 
 func (s modelSetUp) String() string {
-	text := fmt.Sprintf("workers %+v\nsites %v", s.workers, s.sites)
+	text := fmt.Sprintf("workers %+v\nsites %v, serve_without_site: %t", s.workers, s.sites, s.servesWithoutSite)
 	for _, r := range s.rules {
 		text += fmt.Sprintf("\nrule for %v%s when %v: %s %s %v", r.Hosts, r.PathPrefix, r.When, r.Action, r.Balancer, r.AllowClients)
 	}
@@ -86,6 +88,7 @@ func randomSetUp(r *rand.Rand) (s modelSetUp) {
 		}
 		s.rules = append(s.rules, rule)
 	}
+	s.servesWithoutSite = r.IntN(2) == 0
 	return s
 }
 
@@ -134,7 +137,9 @@ func randomModelRequest(r *rand.Rand, s modelSetUp) modelRequest {
 
 // start applies the settings, starts all workers, and then stops some.
 func (s modelSetUp) start(t *testing.T, w *fixture) {
-	w.change(t, func(settings *fsm.Settings) { settings.Sites, settings.Rules = s.sites, s.rules })
+	w.change(t, func(settings *fsm.Settings) {
+		settings.Sites, settings.Rules, settings.ServeWithoutSite = s.sites, s.rules, s.servesWithoutSite
+	})
 	for _, x := range s.workers {
 		w.startIn(t, x.route, x.balancer, x.aliases, x.contexts...)
 	}
@@ -186,6 +191,11 @@ func (s modelSetUp) reachesBalancer(q modelRequest, balancer string) bool {
 	}
 	isNamed := slices.ContainsFunc(s.rules, func(rule fsm.Rule) bool { return rule.Balancer == balancer })
 	return balancer == "mycluster" || !(isNamed || s.hasSite(balancer))
+}
+
+// isLeftOut is the rule for a worker that has neither a site nor an alias: once a site is declared, only a route reaches it.
+func (s modelSetUp) isLeftOut(q modelRequest, x modelWorker) bool {
+	return len(s.sites) > 0 && !s.servesWithoutSite && !s.hasSite(x.balancer) && len(x.names) == 0 && s.routeOf(q) < 0
 }
 
 // servesHost is the rule for hosts: a worker serves the names that it lists, or else those that nobody has listed.
@@ -241,7 +251,7 @@ func (s modelSetUp) mustServe(q modelRequest) bool {
 	var longest string
 	var isRunning bool
 	for _, x := range s.workers {
-		if x.state == fsm.OpRemove || !s.reachesBalancer(q, x.balancer) || !s.servesHost(q, x) {
+		if x.state == fsm.OpRemove || !s.reachesBalancer(q, x.balancer) || !s.servesHost(q, x) || s.isLeftOut(q, x) {
 			continue
 		}
 		if context := x.contextOf(q); len(context) > len(longest) {
@@ -305,6 +315,8 @@ func (s modelSetUp) judge(q modelRequest, worker string, headers http.Header) st
 		return "contexts"
 	case !s.reachesBalancer(q, x.balancer):
 		return "balancers"
+	case s.isLeftOut(q, x):
+		return "sites"
 	case !s.servesHost(q, x) && !s.keepsSession(q, x):
 		return "hosts"
 	case s.isDenied(q, x.balancer):
@@ -355,12 +367,12 @@ func TestRoutingFollowsTheModel(t *testing.T) {
 
 func TestModelRejectsATableWithOtherSettings(t *testing.T) {
 	disturb := func(s *fsm.Settings) {
-		s.UseAlias = "false"
+		s.UseAlias, s.ServeWithoutSite = "false", true
 		s.Rules = slices.Clone(s.Rules[len(s.Rules)/2:])
 		slices.Reverse(s.Rules)
 	}
 	counts, _ := compareWithModel(t, disturb, 300)
-	for _, subject := range []string{"hosts", "balancers", "settings", "access"} {
+	for _, subject := range []string{"hosts", "sites", "balancers", "settings", "access"} {
 		if counts[subject] == 0 {
 			t.Errorf("no response breaks the rule for %s", subject)
 		}

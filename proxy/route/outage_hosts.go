@@ -24,7 +24,7 @@ func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool 
 	}
 	if !t.hasName(a, host) {
 		_, isListed := t.aliasForHost(host)
-		return longer && (slices.Contains(a.hosts, "*") || t.wouldServe(a.listsNone, a.balancer, host, isListed))
+		return longer && (slices.Contains(a.hosts, "*") || t.wouldServe(a.aliases.listsNone, a.balancer, host, isListed))
 	}
 	if longer {
 		return g == nil || !t.hasCloserSite(a, host)
@@ -39,7 +39,7 @@ func (t *Table) hasName(a *expectedApp, host string) bool {
 		return false
 	}
 	countsAllAliases := a.outage == nil || t.useAlias != aliasAuto
-	return countsAllAliases || (!isStockName(host) && !a.listsNone)
+	return countsAllAliases || (!isStockName(host) && !a.aliases.listsNone)
 }
 
 // hasCloserSite reports whether host resolves to a listed alias that is more specific than the wildcard by

@@ -29,6 +29,7 @@ func (w *fixture) declareSite(t *testing.T, hosts, path, balancer string) {
 func companyWithSites(t *testing.T) *fixture {
 	w := newFixture()
 	w.apply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	w.change(t, func(s *fsm.Settings) { s.ServeWithoutSite = true })
 	w.joinBalancer(t, "plain", "", "localhost", "/", "/wiki")
 	w.joinBalancer(t, "impostor", "other", "shop.example,www.shop.example", "/", "/cart")
 	w.joinBalancer(t, "shop1", "shop", "localhost", "/")

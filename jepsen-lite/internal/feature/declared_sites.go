@@ -30,6 +30,12 @@ var Tenants = []Worker{
 	{Name: "till1", App: tillPath, Balancer: "till"},
 }
 
+// Stray is a worker of the mall that has started without its balancer. Like a stock server, it lists no name.
+var Stray = Worker{Name: "stray1", App: mallPath, Host: StrayHost}
+
+// StrayHost is a name under which Stray would get requests if no site were declared.
+const StrayHost = "default-host"
+
 // LastingSites returns what all variants of the declared sites have in common.
 func LastingSites() []fsm.Site {
 	return []fsm.Site{
@@ -80,6 +86,7 @@ func addDeclaredSites(s *Settings) {
 		items = append(items, fmt.Sprintf("hosts: [%s], path: %s, balancer: %s", strings.Join(site.Hosts, ", "), site.Path, site.Balancer))
 	}
 	s.setList("sites", items)
+	s.set("serve_without_site: false") // the fault lose-balancer changes it
 	s.HasSites = true
 	s.Probes = append(s.Probes, SiteProbes(sites)...)
 	// This condition needs the same schema version as the sites. No worker joins its balancer.
@@ -114,7 +121,7 @@ var siteVisits = []SiteVisit{
 
 // IsUnpublished reports whether a visit asks for a tenant's path under a host name that does not always have it.
 func IsUnpublished(host, path string) bool {
-	return (host == Host || host == outletHost) && strings.HasPrefix(path, mallPath+"/")
+	return (host == Host || host == outletHost || host == StrayHost) && strings.HasPrefix(path, mallPath+"/")
 }
 
 // RandomSiteVisit returns a request, which usually has the session of a random tenant.

@@ -90,7 +90,11 @@ func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
 		run(strings.Fields("upgrade finalize "+c.flags), terminal, &stdout, terminal)
 		wantText(t, &stdout, c.stdout)
 	}
-	runStubbed(t, []stubbedCommand{{"upgrade finalize", stubs{on(admin.FinalizeUpgrade, pending)}, 0, "Finalized ...\n"}})
+	runStubbed(t, []stubbedCommand{
+		{"upgrade finalize", stubs{on(admin.FinalizeUpgrade, pending)}, 0, "Finalized ...\n"},
+		{"upgrade finalize", stubs{on(admin.FinalizeUpgrade, admin.Finalized{From: 10, To: 11, ServeWithoutSite: true})}, 0,
+			"Finalized ...\nThe finalization sets shared.serve_without_site to true...\n...\n"},
+	})
 }
 
 func TestPipedOutputSkipsNoConfirmation(t *testing.T) {

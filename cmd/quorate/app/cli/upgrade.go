@@ -46,9 +46,9 @@ terminal, the command prompts for confirmation.`,
 			case did.From == did.To:
 				return g.printResult(raw, "Nothing to finalize: the cluster uses log schema %d.", did.To)
 			case dry:
-				return g.printResult(raw, "Dry run. All replicas can move from log schema %d to %d.", did.From, did.To)
+				return g.printResult(raw, "Dry run. All replicas can move from log schema %d to %d.%s", did.From, did.To, describeStoredSettings(did))
 			}
-			return g.printResult(raw, "Finalized at index %d: the cluster has moved from log schema %d to %d.", did.Index, did.From, did.To)
+			return g.printResult(raw, "Finalized at index %d: the cluster has moved from log schema %d to %d.%s", did.Index, did.From, did.To, describeStoredSettings(did))
 		},
 	}
 	finalize.Flags().BoolVar(&dry, "dry-run", false, "only check that all replicas are ready for it")
@@ -57,6 +57,14 @@ terminal, the command prompts for confirmation.`,
 	g.addClientFlags(finalize)
 	c.AddCommand(finalize)
 	return c
+}
+
+// describeStoredSettings returns the further lines for a finalization that stores a setting, or "".
+func describeStoredSettings(did admin.Finalized) string {
+	if !did.ServeWithoutSite {
+		return ""
+	}
+	return "\nThe finalization sets shared.serve_without_site to true, so that the workers with neither a site\nnor an alias stay in service. Add that setting to your files."
 }
 
 // finalize calls the API. A refused upgrade of a package leaves this program beside replicas of 0.9.0, so it

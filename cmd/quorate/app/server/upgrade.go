@@ -89,5 +89,13 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q admi
 	}
 	raise := fsm.Command{Op: fsm.OpSchema, Version: out.To}
 	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{raise}, by, source, q.DryRun)
-	return out, err
+	if err != nil {
+		return out, err
+	}
+	raised := o.replica.State().State
+	if q.DryRun || raised.Schema() < out.To {
+		raised, _ = fsm.Preview(now, raise)
+	}
+	out.ServeWithoutSite = raised.Settings().ServeWithoutSite
+	return out, nil
 }

@@ -37,6 +37,15 @@ func TestFinalizationProposesTheNewestSchema(t *testing.T) {
 			t.Errorf("%+v: %+v, %v", c, got, err)
 		}
 	}
+	settings := fsm.DefaultSettings()
+	settings.Sites = []fsm.Site{{Hosts: []string{"shop.example"}, Path: "/", Balancer: "shop"}}
+	withSite := stateWithSchema(fsm.MinSchema).PreviewAll([]fsm.Command{{Op: fsm.OpSettings, Settings: &settings}})
+	withStockWorker := withSite.PreviewAll([]fsm.Command{{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}}})
+	for state, want := range map[*fsm.State]bool{withSite: false, withStockWorker: true} {
+		if got, err := finalize(state, nil, true); err != nil || got.ServeWithoutSite != want {
+			t.Errorf("with %d workers: %+v, %v", len(state.Nodes()), got, err)
+		}
+	}
 	unreadable := errors.New("no state")
 	if _, err := finalize(nil, unreadable, false); err != unreadable {
 		t.Errorf("without a state: %v", err)

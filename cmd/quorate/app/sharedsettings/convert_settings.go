@@ -32,6 +32,7 @@ func FromConfig(h config.Shared, voters int) *fsm.Settings {
 		MaxAttempts:       AutoToPtr(h.MaxAttempts),
 		FloatingIPs:       append([]string(nil), h.FloatingIPs...),
 		ACME:              acmeInLog(h.ACME),
+		ServeWithoutSite:  h.ServeWithoutSite,
 		Affinity: fsm.Affinity{
 			Mode:      h.Affinity.Mode,
 			Delimiter: h.Affinity.Delimiter,
@@ -79,6 +80,7 @@ func ToConfig(s *fsm.Settings) config.Shared {
 		MaxAttempts:       ptrToAuto(s.MaxAttempts),
 		FloatingIPs:       s.FloatingIPs,
 		ACME:              acmeInFile(s.ACME),
+		ServeWithoutSite:  s.ServeWithoutSite,
 		Affinity: config.Affinity{
 			Mode:          s.Affinity.Mode,
 			Delimiter:     s.Affinity.Delimiter,

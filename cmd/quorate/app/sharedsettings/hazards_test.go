@@ -22,6 +22,7 @@ var ruleShorthands = strings.NewReplacer(
 	"ADMIN", "{hosts: [shop.example], path_prefix: /admin, allow_clients: [10.0.0.0/8]}",
 	"NO_OTHERS", `{hosts: ["*"], action: reject}`,
 	"SHOP_SITE", "sites: [{hosts: [shop.example], balancer: shop}]",
+	"FILES", "action: files, root: /www",
 	"OF_SHOP", "when: [{field: registered_balancer, equals: shop}]",
 )
 
@@ -84,7 +85,7 @@ func TestChangeThatOpensARuleIsRefused(t *testing.T) {
 		"no worker yet":                 {"", "", "rules: [ADMIN]", "will be reachable through any host name"},
 		"second alias":                  {"mycluster shop.example,www.example /", "", "rules: [ADMIN]", "through www.example"},
 		"wildcard alias":                {"mycluster shop.example,*.shop.example /", "", "rules: [ADMIN]", "through a.shop.example"},
-		"second host":                   {"shop localhost /;" + stockWorker, "", "SHOP_SITE, rules: [{hosts: [shop.example, hr.example], OFFICE}]", "for hr.example"},
+		"second host":                   {"shop localhost /;" + stockWorker, "", "serve_without_site: true, SHOP_SITE, rules: [{hosts: [shop.example, hr.example], OFFICE}]", "for hr.example"},
 		"rejection":                     {stockWorker, "", "rules: [{hosts: [shop.example], path_prefix: /manager, action: reject}, {action: route}]", "rules[0].action restricts /manager"},
 		"fixed refusal":                 {stockWorker, "", "rules: [{hosts: [shop.example], path_prefix: /admin, action: respond, status: 403}]", "rules[0].action restricts /admin"},
 		"route before a fixed refusal":  {"", "", "rules: [{action: route}, {path_prefix: /a, action: respond, status: 403}]", "rules[1].action never"},
@@ -106,6 +107,13 @@ func TestChangeThatOpensARuleIsRefused(t *testing.T) {
 		"prefix before the workers": {"", "", "rules: [{path_prefix: /admin, replace_prefix: /app, OFFICE}]", "will be reachable as /app"},
 		"prefix of another rule":    {stockWorker, "", "rules: [{path_prefix: /api/admin, action: reject}, {path_prefix: /api, replace_prefix: /v2}]", "reachable as /v2/admin"},
 		"prefix of a host":          {"mycluster localhost /hr", "", "rules: [{hosts: [hr.example], replace_prefix: /hr, OFFICE}]", "but the path is still reachable as /hr/"},
+
+		"file under a second path": {"", "", "rules: [{path_prefix: /secret, LOGIN}, {path_prefix: /pub, replace_prefix: /, FILES}, {FILES}]",
+			"rules[0].auth restricts /www/secret, but shared.rules[1] serves it without a restriction as /pub/secret"},
+		"file of another host": {"", "", "rules: [{hosts: [a.example], FILES, OFFICE}, {hosts: [b.example], FILES}]", "as / on b.example"},
+		"second path is added": {"", "rules: [{path: /a.txt, action: reject}, {FILES}]", "rules: [{path: /a.txt, action: reject}, {path_prefix: /pub, replace_prefix: /, FILES}, {FILES}]",
+			"rules[0].action restricts /www/a.txt"},
+		"file of all hosts": {"", "", "rules: [{hosts: [a.example], path_prefix: /secret, LOGIN}, {FILES}]", "/secret"},
 
 		"newly listed": {"", `rules: [{hosts: ["*"], OFFICE}]`, `rules: [{hosts: ["*"], OFFICE}, {hosts: [a.example], compress: true}]`,
 			`rules[1] lists a.example, so shared.rules[0].allow_clients for "*" no longer restricts`},
@@ -164,7 +172,7 @@ func TestRulesThatProtectAreAccepted(t *testing.T) {
 	} {
 		for _, workers := range []string{c.workers, ""} {
 			before := clusterWith(t, statetest.Newest(t), workers)
-			after := withShared(t, before, c.shared)
+			after := withShared(t, before, "serve_without_site: true, "+c.shared)
 			if got := describeHazards(before, after); got != "" {
 				t.Errorf("%s, with the workers %q: %s", name, workers, got)
 			}
@@ -310,5 +318,35 @@ func TestFileIsCheckedWithItsStaticWorkers(t *testing.T) {
 	}
 	if !slices.Equal(got, []int{0, 1}) {
 		t.Errorf("got %v open rules", got)
+	}
+}
+
+func TestChangeThatLeavesOutWorkersIsRefused(t *testing.T) {
+	const (
+		setting   = "serve_without_site: true, "
+		withStock = "shop localhost /;" + stockWorker
+		withAlias = "shop localhost /;mycluster docs.example /"
+		withBeta  = "shop localhost /;beta localhost /"
+		betaRule  = ", rules: [{hosts: [beta.example], action: route, balancer: beta}]"
+	)
+	for name, c := range map[string]struct {
+		workers, before, after string
+		isRefused              bool
+	}{
+		"first site":          {withStock, "", "SHOP_SITE", true},
+		"setting deleted":     {withStock, setting + "SHOP_SITE", "SHOP_SITE", true},
+		"aliases ignored":     {withAlias, "SHOP_SITE", "use_alias: false, SHOP_SITE", true},
+		"rule deleted":        {withBeta, "SHOP_SITE" + betaRule, "SHOP_SITE", true},
+		"first site, setting": {withStock, "", setting + "SHOP_SITE", false},
+		"first site, alias":   {withAlias, "", "SHOP_SITE", false},
+		"first site, rule":    {withBeta, "", "SHOP_SITE" + betaRule, false},
+		"already left out":    {withStock, "SHOP_SITE", "SHOP_SITE, rules: [{compress: true}]", false},
+	} {
+		before := withShared(t, clusterWith(t, statetest.Newest(t), c.workers), c.before)
+		got := describeHazards(before, withShared(t, before, c.after))
+		namesWayOut := strings.Contains(got, "on w1 would get no requests") && strings.Contains(got, "shared.serve_without_site: true")
+		if namesWayOut != c.isRefused || (got != "") != c.isRefused {
+			t.Errorf("%s: got %q", name, got)
+		}
 	}
 }

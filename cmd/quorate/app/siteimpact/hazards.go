@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -16,7 +17,7 @@ import (
 const maxHazards = 10
 
 // Hazards returns a refusal for each way in which a change of sites or rules newly sends the requests of a
-// declared site to another application, or past an access rule.
+// declared site to another application or past an access rule, or leaves out workers.
 //
 // The static workers that the change adds do not count, so that a stored configuration can be applied to an
 // empty cluster. MismatchWarnings reports them.
@@ -32,7 +33,29 @@ func Hazards(before, after *fsm.State) (list []*endpoint.Error) {
 	for _, m := range added[:min(len(added), maxHazards)] {
 		list = append(list, refuseMismatch(after, m))
 	}
+	if refusal := refuseLeavingOut(old, next); refusal != nil {
+		list = append(list, refusal)
+	}
 	return list
+}
+
+// refuseLeavingOut returns a refusal if a change leaves out workers that could get requests before, and otherwise nil.
+func refuseLeavingOut(old, next *route.Table) *endpoint.Error {
+	wasLeftOut := map[string]bool{}
+	for _, w := range old.LeftOutWorkers() {
+		wasLeftOut[w.Route] = true
+	}
+	added := slices.DeleteFunc(next.LeftOutWorkers(), func(w route.LeftOutWorker) bool { return wasLeftOut[w.Route] })
+	if len(added) == 0 {
+		return nil
+	}
+	var routes []string
+	for _, w := range added {
+		routes = append(routes, w.Route)
+	}
+	refusal := endpoint.Errorf(endpoint.Refused, "the applications without a site or an alias on %s would get no requests", textfmt.Some(routes, maxHazards))
+	refusal.Hint = "To keep them in service under the undeclared host names, set shared.serve_without_site: true. Or declare a site for the balancer of each"
+	return refusal.In("shared.sites")
 }
 
 // MismatchWarnings describes the mismatches after a change that are no reason to refuse it.
@@ -60,7 +83,9 @@ func canBeHazardous(before, after *fsm.State) bool {
 	if len(after.Settings().Sites) == 0 {
 		return false
 	}
-	return ChangesSites(before, after) || !reflect.DeepEqual(before.Settings().Rules, after.Settings().Rules)
+	was, is := before.Settings(), after.Settings()
+	changesPublication := was.ServeWithoutSite != is.ServeWithoutSite || was.UseAlias != is.UseAlias
+	return ChangesSites(before, after) || changesPublication || !reflect.DeepEqual(was.Rules, is.Rules)
 }
 
 // addedMismatches returns the mismatches that only the next table has, among the workers that both have.

@@ -34,7 +34,7 @@ func withWorkers(t *testing.T, workers string) *fsm.State {
 // withSites declares one site for each "BALANCER HOSTS PATH" between semicolons.
 func withSites(t *testing.T, s *fsm.State, sites string, rules []fsm.Rule) *fsm.State {
 	settings := *s.Settings()
-	settings.Sites, settings.Rules = nil, rules
+	settings.Sites, settings.Rules, settings.ServeWithoutSite = nil, rules, true
 	for text := range strings.SplitSeq(sites, ";") {
 		if words := strings.Fields(text); len(words) > 0 {
 			settings.Sites = append(settings.Sites, fsm.Site{Balancer: words[0], Hosts: strings.Split(words[1], ","), Path: words[2]})

@@ -31,6 +31,7 @@ func TestProblemsOfADeclaredSite(t *testing.T) {
 	needsTwo := func(s *fsm.Settings) {
 		s.Applications = []fsm.Application{{Context: "/billing", Hosts: []string{"a.example"}, MinWorkers: 2}}
 	}
+	serveWithoutSite := func(s *fsm.Settings) { s.ServeWithoutSite = true }
 	forTesters := func(s *fsm.Settings) {
 		s.Rules = []fsm.Rule{{PathPrefix: "/billing/test", Action: "route", Balancer: "billing"}}
 	}
@@ -50,7 +51,7 @@ func TestProblemsOfADeclaredSite(t *testing.T) {
 		"only a welcome page":         {scenario{}.worker("b1", "billing", "localhost", "/").withBillingSite(), vacant},
 		"only an impostor is up":      {billingAndImpostor.withBillingSite().down("b1"), "no_usable_worker: www.a.example/billing: b1 down"},
 		"min_workers":                 {billingAndImpostor.withBillingSite(needsTwo), tooFew},
-		"min_workers without aliases": {billingAndImpostor.withBillingSite(needsTwo, ignoreAliases), tooFew},
+		"min_workers without aliases": {billingAndImpostor.withBillingSite(needsTwo, ignoreAliases, serveWithoutSite), tooFew},
 	} {
 		t.Run(name, func(t *testing.T) {
 			wantEqual(t, "problems", summarize(analyze(inputOf(c.state(t))).detect(pastDetectors)), c.want)

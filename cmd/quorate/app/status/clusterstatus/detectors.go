@@ -40,6 +40,7 @@ var detectors = []detector{
 	failingProblems, // after the problems that can name its cause
 	sinceFirstSeen(unregisteredHostProblems),
 	sinceFirstSeen(unpublishedProblems),
+	sinceFirstSeen(leftOutProblems),
 	sinceFirstSeen(missingTCPWorkerProblems),
 	sinceFirstSeen(missingTCPListenerProblems),
 	sinceFirstSeen(mismatchProblems),
@@ -56,7 +57,7 @@ var detectors = []detector{
 
 // pastDetectors are the detectors that need only the replicated state and the routing table, and
 // therefore also work for an earlier point in time.
-var pastDetectors = []detector{unservedProblems, shortageProblems, unregisteredHostProblems, mismatchProblems, disagreementProblems, hostLimitProblems, rolloutProblems}
+var pastDetectors = []detector{unservedProblems, shortageProblems, unregisteredHostProblems, leftOutProblems, mismatchProblems, disagreementProblems, hostLimitProblems, rolloutProblems}
 
 // detect runs the detectors and returns their problems, which is never nil.
 func (a *analysis) detect(list []detector) []admin.Problem {

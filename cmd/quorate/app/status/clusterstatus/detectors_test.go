@@ -117,6 +117,7 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.TCPListenerMissing, shop.tcpWorker("t1", "db"), nil},
 		{problem.RequestsWaiting, undeployedShop, waitForShop},
 		{problem.ApplicationUnpublished, shop, askInVain("www.example", "lb1", "lb2", "lb3")},
+		{problem.WorkerWithoutSite, billingWorker.worker("b2", "mycluster", "localhost", "/billing").withBillingSite(), nil},
 		{problem.AliasesDiffer, billingWorker.app(fsm.OpEnable, "b1", "a.example", "/billing").withBillingSite(), nil},
 		{problem.AccessRuleOpen, shop.rules(openToAll, adminForOffice), nil},
 		{problem.WorkersDisagree, withOddWorker(func(c *fsm.NodeConfig) { c.Sticky = false }), nil},

@@ -116,6 +116,26 @@ func newlyRefusedHosts(before, after *route.Table) (losses []loss) {
 	return losses
 }
 
+// leftOutProblems reports the workers that get no requests, because they have neither a site nor an alias.
+func leftOutProblems(a *analysis) []admin.Problem {
+	var routes, balancers []string
+	for _, w := range a.Table.LeftOutWorkers() {
+		if w.IsWhole {
+			routes, balancers = append(routes, w.Route), append(balancers, w.Record().Config.Balancer)
+		}
+	}
+	if len(routes) == 0 {
+		return nil
+	}
+	slices.Sort(balancers)
+	p := admin.Problem{Code: problem.WorkerWithoutSite, Summary: "no requests reach " + textfmt.Some(routes, 3)}
+	p.Detail = p.Summary + ", because no site has the balancer " + textfmt.Some(slices.Compact(balancers), 3) + ", and no alias applies"
+	if len(routes) == 1 {
+		p.Worker = routes[0]
+	}
+	return []admin.Problem{p}
+}
+
 // mismatchProblems reports the hosts of declared sites whose requests reach another application.
 func mismatchProblems(a *analysis) (list []admin.Problem) {
 	isListed := map[string]bool{}
