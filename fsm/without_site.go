@@ -12,29 +12,42 @@ func (s *State) RequiresSite() bool {
 	return s.Schema() >= siteRequiredSchema && len(s.Settings().Sites) > 0 && !s.Settings().ServeWithoutSite
 }
 
+// IsLeftOut reports whether the virtual host v of n gets no requests, because s requires a site.
+func (s *State) IsLeftOut(n *Node, v *VHost) bool {
+	return s.RequiresSite() && n.needsSiteOrAlias() && s.lacksSiteAndAlias(n.Config.Balancer, v.Aliases) && !s.hasRuleFor(n.Config.Balancer)
+}
+
+// Apply depends on the remaining functions, so a change requires a new schema version.
+
 // needsServeWithoutSite reports whether s, whose schema version requires no site yet, has an application that would then
 // lose requests. That includes the applications whose workers are down or starting.
-//
-// Apply depends on the result, so a change requires a new schema version.
 func (s *State) needsServeWithoutSite() bool {
-	settings := s.Settings()
-	if s.Schema() >= siteRequiredSchema || len(settings.Sites) == 0 {
+	if s.Schema() >= siteRequiredSchema || len(s.Settings().Sites) == 0 {
 		return false
 	}
-	isLeftOut := func(balancer string, aliases []string) bool {
-		hasAlias := slices.Contains(aliases, "*") || (ListsNames(aliases) && settings.UseAlias != "false")
-		namesBalancer := func(r Rule) bool { return Lower(r.Balancer) == balancer }
-		hasRule := balancer != Lower(settings.DefaultBalancer) && slices.ContainsFunc(settings.Rules, namesBalancer)
-		return !s.hasSites(balancer) && !hasAlias && !hasRule
+	losesRequests := func(balancer string, aliases []string) bool {
+		// The default balancer also gets the requests that no rule sends to it.
+		return s.lacksSiteAndAlias(balancer, aliases) && (balancer == Lower(s.Settings().DefaultBalancer) || !s.hasRuleFor(balancer))
 	}
-	for _, n := range s.Nodes() {
-		if n.Config.Fixed || n.Config.IsTCP() {
-			continue
-		}
-		isStarting := len(n.VHosts) == 0 && isLeftOut(n.Config.Balancer, nil)
-		if isStarting || slices.ContainsFunc(n.VHosts, func(v VHost) bool { return isLeftOut(n.Config.Balancer, v.Aliases) }) {
+	for _, n := range filtered(s.Nodes(), (*Node).needsSiteOrAlias) {
+		isStarting := len(n.VHosts) == 0 && losesRequests(n.Config.Balancer, nil)
+		if isStarting || slices.ContainsFunc(n.VHosts, func(v VHost) bool { return losesRequests(n.Config.Balancer, v.Aliases) }) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.Outages(), func(o *Outage) bool { return !s.isTCPPath(o.Path) && isLeftOut(o.Balancer, o.Aliases) })
+	return slices.ContainsFunc(s.Outages(), func(o *Outage) bool { return !s.isTCPPath(o.Path) && losesRequests(o.Balancer, o.Aliases) })
+}
+
+// needsSiteOrAlias is false for a worker that an operator has published: a static one, or one behind a TCP listener.
+func (n *Node) needsSiteOrAlias() bool { return !n.Config.Fixed && !n.Config.IsTCP() }
+
+func (s *State) lacksSiteAndAlias(balancer string, aliases []string) bool {
+	if s.hasSites(balancer) || slices.Contains(aliases, "*") {
+		return false
+	}
+	return s.Settings().UseAlias == "false" || !ListsNames(aliases)
+}
+
+func (s *State) hasRuleFor(balancer string) bool {
+	return slices.ContainsFunc(s.Settings().Rules, func(r Rule) bool { return Lower(r.Balancer) == balancer })
 }

@@ -149,6 +149,8 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 		n.cause = cmp.Or(map[string]string{"failing": "failing the health check", "outlier": "failing more often than other workers"}[c.Health.State], c.Health.State)
 	case o.Has(eligibility.DeniesAll):
 		n.class, n.cause = "bad", "denying all requests"
+	case o.Has(eligibility.LeftOut):
+		n.class, n.cause = "bad", "without a site"
 	case o.Has(eligibility.Withheld):
 		n.cause = "withheld by a rollout"
 	case o.Has(eligibility.Avoided):

@@ -25,6 +25,7 @@ const (
 	Held
 	Drained
 	Withheld
+	LeftOut
 	Unreachable
 	DeniesAll
 	Silent
@@ -39,11 +40,11 @@ const (
 )
 
 // Replicated holds the obstacles that follow from the replicated state. Each replica observes the others.
-const Replicated = Down | Stopped | Disabled | Held | Drained | Withheld | Standby
+const Replicated = Down | Stopped | Disabled | Held | Drained | Withheld | LeftOut | Standby
 
 // The obstacles that decide each question.
 const (
-	unserving   = Down | Stopped | Disabled | Held | Drained | Withheld | Unreachable | DeniesAll
+	unserving   = Down | Stopped | Disabled | Held | Drained | Withheld | LeftOut | Unreachable | DeniesAll
 	unavailable = unserving | Silent | FailsCheck | Ejected
 	unreliable  = unavailable | Unchecked
 	failed      = Down | Stopped | Unreachable | DeniesAll | FailsCheck
@@ -83,6 +84,7 @@ var definitions = []struct {
 	{Held, "held", "the application is held"},
 	{Drained, "drained", "the application is draining"},
 	{Withheld, "withheld", "a rollout gives the worker's version no new sessions"},
+	{LeftOut, "left_out", "the worker has neither a site nor an alias"},
 	{Unreachable, "unreachable", "the worker is unreachable"},
 	{DeniesAll, "denies_all", "the worker responds to every request with 403: check the AJP secret and allowedRequestAttributesPattern"},
 	{Silent, "silent", "the worker accepts connections, but does not respond"},
@@ -150,9 +152,9 @@ func InRecord(n *fsm.Node, c *fsm.Context) Obstacles {
 		Standby.If(n.Load == 0)
 }
 
-// InState is like InRecord, but also considers the rollouts of a state.
+// InState is like InRecord, but also considers the rollouts and sites of a state.
 func InState(s *fsm.State, n *fsm.Node, v *fsm.VHost, c *fsm.Context) Obstacles {
-	return InRecord(n, c) | Withheld.If(s.Withholds(n, v.Aliases, c.Path))
+	return InRecord(n, c) | Withheld.If(s.Withholds(n, v.Aliases, c.Path)) | LeftOut.If(s.IsLeftOut(n, v))
 }
 
 // OfHealth returns the obstacle for the state of an unhealthy application, as reports and the API name it.

@@ -33,6 +33,7 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 	}
 	isReady := func(o eligibility.Obstacles) bool { return o.Works() && (ifReleased || o.CanReplace()) }
 	obstacles := t.ObstaclesOn(t.state, record)
+	var isLeftOut bool
 	for _, v := range record.VHosts {
 		for _, c := range v.Contexts {
 			x := w.entryOf(v.ID, c.Path)
@@ -40,6 +41,10 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 				continue
 			}
 			if path != "" && !id.Selects(v.Aliases, c.Path) {
+				continue
+			}
+			if t.state.IsLeftOut(record, &v) { // another virtual host can have an alias
+				isLeftOut = true
 				continue
 			}
 			if path == "" && (blocks(c.Hold) || c.NotLive != fsm.HoldNone) {
@@ -64,6 +69,9 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 				return nil, name + ": " + o.WhyNot(isReady)
 			}
 		}
+	}
+	if ready == nil && isLeftOut {
+		return nil, "gets no requests, because no site has its balancer " + record.Config.Balancer + ", and no alias applies"
 	}
 	if ready == nil && path == "" {
 		return nil, t.whyNoApplication(record)

@@ -1,10 +1,6 @@
 package route
 
-import (
-	"slices"
-
-	"github.com/quorate/quorate/fsm"
-)
+import "github.com/quorate/quorate/fsm"
 
 // Once a site is declared, a worker is left out unless a site, an alias or a rule that names its balancer publishes
 // it; see fsm.State.RequiresSite.
@@ -48,11 +44,10 @@ func (t *Table) describeLeftOut(n *Node) (cause, remedy string) {
 	return cause, remedy + " To let such workers serve the undeclared host names, set shared.serve_without_site to true."
 }
 
-// A LeftOutWorker has contexts that get no requests, because it has neither a site nor an alias for them.
+// A LeftOutWorker has contexts that get no requests; see fsm.State.IsLeftOut.
 type LeftOutWorker struct {
 	*Node
-	IsWhole       bool // none of its virtual hosts has an alias
-	Cause, Remedy string
+	IsWhole bool // it has no other contexts
 }
 
 // LeftOutWorkers lists these workers, in order of registration.
@@ -60,17 +55,18 @@ func (t *Table) LeftOutWorkers() (list []LeftOutWorker) {
 	if t.requirement == needsNoAlias {
 		return nil
 	}
-	filter := contextFilter{requirement: t.requirement}
 	for _, n := range t.Nodes() {
-		w, _ := t.nodes.get(n.Route)
-		if n.Record().Config.IsTCP() || t.sites.of(w.balancer.Name) != nil || t.rules.Balancers[w.balancer.Name] != nil {
-			continue
+		record := n.Record()
+		var leftOut, all int
+		for i := range record.VHosts {
+			v := &record.VHosts[i]
+			all += len(v.Contexts)
+			if t.state.IsLeftOut(record, v) {
+				leftOut += len(v.Contexts)
+			}
 		}
-		isLeftOut := func(e entry) bool { return filter.leavesOut(w.balancer.Name, e.aliases) }
-		if slices.ContainsFunc(w.entries, isLeftOut) {
-			x := LeftOutWorker{Node: n, IsWhole: !slices.ContainsFunc(w.entries, func(e entry) bool { return !isLeftOut(e) })}
-			x.Cause, x.Remedy = t.describeLeftOut(n)
-			list = append(list, x)
+		if leftOut > 0 {
+			list = append(list, LeftOutWorker{n, leftOut == all})
 		}
 	}
 	return list

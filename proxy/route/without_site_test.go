@@ -88,3 +88,16 @@ func TestOnlyTheDefaultHostOfAWorkerWithAliasesIsLeftOut(t *testing.T) {
 		t.Errorf("%q are left out", got)
 	}
 }
+
+func TestLeftOutWorkerIsNeitherReadyNorAvailable(t *testing.T) {
+	w := siteWithStrayWorker(t)
+	w.apply(t, appCommand(fsm.OpEnable, "docs", "localhost", "/tools"))
+	for route, want := range map[fsm.JVMRoute]bool{"good": true, "docs": true, "stray": false} {
+		_, why := w.table.Unready(route, "", true)
+		record := w.table.Record(route)
+		isAvailable := w.table.ObstaclesOn(w.state, record).AnyAvailable(record)
+		if isAvailable != want || (why == "") != want || strings.Contains(why, "no site has its balancer mycluster") == want {
+			t.Errorf("%s: available %t, unready because of %q", route, isAvailable, why)
+		}
+	}
+}
