@@ -42,10 +42,8 @@ func (s *Server) roleWithoutToken(r *http.Request, need permission) (string, err
 }
 
 // LocalUserAdvice tells a user of the replica's host how to get the admin role, if no tokens are configured.
-func LocalUserAdvice() string {
-	group := localuser.GroupName()
-	if group == "root" {
-		return "use sudo, or set admin.tokens_file"
-	}
-	return "use sudo, join the group " + group + ", or set admin.tokens_file"
-}
+func LocalUserAdvice() string { return localuser.Advice() + ", or set admin.tokens_file" }
+
+// RevealLocalUser lets a replica on this host find out which user runs this process. A client without a token calls
+// it before it connects, because on Windows, a service under a restricted account cannot inspect other accounts' processes.
+func RevealLocalUser() error { return localuser.Reveal() }

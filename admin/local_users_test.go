@@ -24,7 +24,7 @@ func TestOtherLocalUsersCanOnlyView(t *testing.T) {
 		r.Header.Set(userHeader, "root")
 		w := httptest.NewRecorder()
 		s.http.Handler.ServeHTTP(w, r)
-		if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "use sudo") {
+		if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), LocalUserAdvice()) {
 			t.Errorf("%s: %d %s", pattern, w.Code, w.Body)
 		}
 		if code, changed := s.request(t, method, target, body, loopdetect.Passed, "1"); code != http.StatusForbidden || changed {

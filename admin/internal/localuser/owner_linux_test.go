@@ -8,25 +8,9 @@ import (
 	"github.com/quorate/quorate/test/testenv"
 )
 
-func connect(t *testing.T) (client, server net.Conn) {
-	listener := testenv.Listen(t)
-	defer listener.Close()
-	client, err := net.Dial("tcp", listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { client.Close() })
-	server, err = listener.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { server.Close() })
-	return client, server
-}
-
 func TestOnlyAnOpenSocketHasAnOwner(t *testing.T) {
 	for name, find := range map[string]func(local, remote *net.TCPAddr) (int, bool){"netlink": ownerByNetlink, "proc": ownerByProc} {
-		client, _ := connect(t)
+		client, _ := connect(t, testenv.Listen(t))
 		local, remote := client.LocalAddr().(*net.TCPAddr), client.RemoteAddr().(*net.TCPAddr)
 		testenv.Eventually(t, name+" finds the socket", func() bool { // /proc can skip a line while the list changes
 			uid, found := find(local, remote)
@@ -48,7 +32,7 @@ func TestOnlyAnOpenSocketHasAnOwner(t *testing.T) {
 }
 
 func TestClientThatHasLeftIsUnprivileged(t *testing.T) {
-	client, server := connect(t)
+	client, server := connect(t, testenv.Listen(t))
 	if IsUnprivileged(server) {
 		t.Error("the service's own user is unprivileged")
 	}
@@ -61,7 +45,7 @@ func TestClientThatHasLeftIsUnprivileged(t *testing.T) {
 const withoutAccount = 60_123
 
 func TestConnectionOfAnotherUserIsUnprivileged(t *testing.T) {
-	client, server := connect(t)
+	client, server := connect(t, testenv.Listen(t))
 	socket, err := client.(*net.TCPConn).File()
 	if err != nil {
 		t.Fatal(err)

@@ -73,6 +73,9 @@ func (g *globals) newClient() (*apiClient, error) {
 			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
 		}
 	}
+	if c.token == "" {
+		_ = admin.RevealLocalUser() // after a failure, the command can still view, and a refusal says what to do
+	}
 	c.http = &http.Client{Timeout: 10 * time.Second, Transport: newTransport(conf)}
 	if g.transport != nil {
 		c.http.Transport = g.transport
