@@ -4,6 +4,7 @@ package clientca
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"crypto/x509"
 	"errors"
@@ -64,6 +65,9 @@ func listFiles(dir string) (files []string, err error) {
 type Trust struct {
 	Pool *x509.CertPool
 	CRLs []*CRL
+	// IncompleteFile names a CA file that is empty or has a damaged block, if there is one. It may be
+	// half written, so a CA that is missing does not count as removed for open connections.
+	IncompleteFile string
 
 	source   Source
 	cas      []*x509.Certificate
@@ -175,6 +179,9 @@ func (t *Trust) readFile(file string, cas bool) error {
 	if !complete && (file != t.source.CAFile || strings.Contains(string(data), "X509 CRL")) {
 		return &certfile.PEMError{File: file, Problem: "contains a damaged PEM block", Advice: "check that the file is complete"}
 	}
+	if cas && (!complete || endsBeforeBlock(data)) {
+		t.IncompleteFile = file
+	}
 	for _, b := range blocks {
 		if isCRL := b.Type == "X509 CRL"; isCRL || b.Type == "CERTIFICATE" {
 			if err := add(b.Bytes, isCRL); err != nil {
@@ -192,8 +199,10 @@ func isSignedDER(data []byte) bool {
 	return len(data) > 6 && data[0] == sequence && data[1] > 0x80 && data[1] <= 0x84 && data[2+data[1]&0x7f] == sequence
 }
 
-// Equal reports whether both have the same CAs and CRLs. The argument can be nil.
-func (t *Trust) Equal(other *Trust) bool { return other != nil && t.digest == other.digest }
+// Equal reports whether both have the same CAs, CRLs and IncompleteFile. The argument can be nil.
+func (t *Trust) Equal(other *Trust) bool {
+	return other != nil && t.digest == other.digest && t.IncompleteFile == other.IncompleteFile
+}
 
 // The reasons for which Check rejects a certificate.
 var (
@@ -230,13 +239,16 @@ func (t *Trust) checkChain(chain []*x509.Certificate, now time.Time) error {
 	for ; parent != nil && !slices.ContainsFunc(chain, parent.Equal); parent = t.parents[string(parent.Raw)] {
 		chain = append(slices.Clip(chain), parent)
 	}
+	var unusable error // reported last, so that it cannot hide a revocation further up
 	for i, issuer := range chain[1:] {
 		if bytes.Equal(chain[i].RawSubjectPublicKeyInfo, issuer.RawSubjectPublicKeyInfo) && chain[i].IsCA {
 			continue // two editions of one root certificate
 		}
-		if err := t.checkRevocation(chain[i], issuer, now); err != nil {
+		err := t.checkRevocation(chain[i], issuer, now)
+		if errors.Is(err, ErrRevoked) {
 			return err
 		}
+		unusable = cmp.Or(unusable, err)
 	}
-	return nil
+	return unusable
 }
