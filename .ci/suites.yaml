@@ -260,6 +260,7 @@ changes:
       - '**/*_linux.go'
       - '**/*_unix.go'
       - '**/*_windows.go'
+      - '**/*_freebsd.go'
       - '**/*_other.go'
       - '**/*.s'
       - proxy/wire

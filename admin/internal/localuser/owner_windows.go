@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-const isSupported = true
+func isSupported() bool { return true }
 
 // A socket is an entry of the host's TCP tables.
 type socket struct {
