@@ -39,10 +39,11 @@ type clientConn struct {
 	idle      atomic.Bool   // no request has started, so the connection can be closed
 	lastUsed  atomic.Int64  // idleSince in Unix ns, for other goroutines; 0 before the first request
 	reclaimed atomic.Bool   // see closeAfterRequest
+	excluded  atomic.Bool   // see exclude
 	in, out   atomic.Uint64 // bytes already added to the metrics
 
 	local       netip.Addr   // the socket's local address; other goroutines use arrivedOn
-	established atomic.Int64 // when local was set, in nanoseconds since Proxy.started; 0 until then
+	established atomic.Int64 // when local and peer.Addr were set, in nanoseconds since Proxy.started; 0 until then
 
 	acceptedInDrain bool                   // accepted during a graceful shutdown
 	overLimit       bool                   // over the connection limit; it is refused and closed
@@ -404,7 +405,6 @@ func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 		h.Client, h.Server = remote, socket
 	}
 	c.local = socket.Addr().Unmap()
-	c.established.Store(max(1, int64(time.Since(c.l.p.started))))
 	a := h.Client.Addr().Unmap().WithZone("")
 	c.peer = forwarded.Peer{
 		Addr:    a,
@@ -417,6 +417,7 @@ func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 		Local:  netip.AddrPortFrom(h.Server.Addr().Unmap().WithZone(""), h.Server.Port()),
 		Socket: c.local,
 	}
+	c.established.Store(max(1, int64(time.Since(c.l.p.started))))
 }
 
 var errTooManyConns = errors.New("the number of connections exceeds traffic.limits.connections")

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/clientca"
 	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/internal/pace"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -78,11 +79,12 @@ type listener struct {
 	tcp              *tcpListener // nil for HTTP
 	clientCA         func() *x509.CertPool
 	checkClient      func(tls.ConnectionState) error
-	certHeaders      string // see Listener.ClientCertHeaders
-	h1, h2c          bool   // the protocols allowed without TLS; with TLS, ALPN decides
-	proxied          bool   // connections start with a PROXY header
-	redirect         bool   // redirect all requests to HTTPS
-	kept             bool   // systemd keeps the socket open after exit; see Listener.Kept
+	verified         *clientca.Conns // can be nil
+	certHeaders      string          // see Listener.ClientCertHeaders
+	h1, h2c          bool            // the protocols allowed without TLS; with TLS, ALPN decides
+	proxied          bool            // connections start with a PROXY header
+	redirect         bool            // redirect all requests to HTTPS
+	kept             bool            // systemd keeps the socket open after exit; see Listener.Kept
 	open             atomic.Int64
 	requests         atomic.Uint64
 	drainDeadline    time.Time    // the end of the first phase of draining; used only by the accept goroutine
@@ -121,6 +123,7 @@ func (p *Proxy) addListener(c Listener) {
 		port:        cmp.Or(c.RulesPort, c.socketPort()),
 		clientCA:    c.ClientCAs,
 		checkClient: c.CheckClient,
+		verified:    c.Verified,
 		certHeaders: c.ClientCertHeaders,
 		kept:        c.Kept,
 		done:        make(chan struct{}),
@@ -283,6 +286,7 @@ func (c *clientConn) Run() {
 
 // close closes the connection and its pinned worker connections.
 func (c *clientConn) close() {
+	c.l.verified.Remove((*verifiedConn)(c))
 	c.conn.Close()
 	c.pinned.closeAll()
 	c.countBytes(c.l.p.stats.nextShard())

@@ -138,6 +138,7 @@ func (p *Proxy) Tune(t Tuning) {
 	defer p.mu.Unlock()
 	t.upstream = p.currentUpstream()
 	p.tuning.Store(&t)
+	p.excludeUntrustedProxies(&t)
 }
 
 // Run serves the listeners and runs health checks until ctx is done, and then aborts whatever Drain

@@ -67,10 +67,15 @@ func (x *exchange) finishRequest() {
 	if x.timing.ended.IsZero() {
 		x.timing.ended = time.Now()
 	}
-	if x.result.closedBy == "client" && x.p.isAborting() { // abortAll has closed the client's connection
+	switch {
+	case x.result.closedBy != "client":
+	case x.p.isAborting(): // abortAll has closed the client's connection
 		x.result.closedBy = "quorate"
 		x.result.cause = errAborted
 		x.result.outcome = outcome.ProxyError
+	case x.isClientExcluded():
+		x.result.closedBy = "quorate"
+		x.result.cause = errClientExcluded
 	}
 	x.matched.Count()
 	x.l.requests.Add(1)

@@ -44,7 +44,7 @@ func (c tcpClient) disconnected() bool {
 // refused client costs no TLS handshake.
 func (c *clientConn) refusalOfTCP() *local.Response {
 	switch {
-	case !c.l.tcp.Allows(c.peer.Addr):
+	case !c.l.tcp.admits(c.peer.Addr):
 		return &local.Response{Status: http.StatusForbidden, Cause: errClientNotAllowed}
 	case c.admission == ratelimit.Refused:
 		return &local.Response{Status: http.StatusTooManyRequests, Cause: errTooManyClientConns}

@@ -31,6 +31,14 @@ type tcpListener struct {
 	TCP
 	request route.Request
 	results [len(tcpResults)]atomic.Uint64
+
+	successor atomic.Pointer[TCP] // nil before NarrowTCPAllowlists
+}
+
+// admits reports whether the listener allows a client, and so does any process that has replaced this one.
+func (l *tcpListener) admits(client netip.Addr) bool {
+	next := l.successor.Load()
+	return l.Allows(client) && (next == nil || next.Allows(client))
 }
 
 func newTCPListener(settings TCP) *tcpListener {

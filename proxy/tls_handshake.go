@@ -54,6 +54,10 @@ func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 		}
 	}
 	paced.endHandshake() // after the verification, which is expensive too
+	if err := l.verified.Add((*verifiedConn)(c), &state); err != nil {
+		l.reportHandshakeFailure(err, c.peer.Address, state.ServerName)
+		return false
+	}
 	c.peer.TLS = forwarded.DescribeTLS(&state)
 	c.peer.TLS.EncodeHeaders(l.certHeaders, &state)
 	if state.NegotiatedProtocol == "h2" { // only possible if the listener offers h2
