@@ -26,6 +26,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/clientca"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/loopdetect"
 	"github.com/quorate/quorate/internal/panics"
@@ -37,13 +38,14 @@ import (
 // Config configures a Server. Callbacks are required unless noted otherwise, and must be safe for
 // concurrent use.
 type Config struct {
-	Address  string         // host:port
-	Listener net.Listener   // optional; replaces Address
-	Name     string         // name of this replica
-	Cluster  func() string  // returns the cluster ID, to recognise health checks from peers; optional
-	TLS      *tls.Config    // nil for plain HTTP
-	Allowed  []netip.Prefix // client networks that are allowed access
-	Tokens   []Token        // nil disables token authentication
+	Address  string          // host:port
+	Listener net.Listener    // optional; replaces Address
+	Name     string          // name of this replica
+	Cluster  func() string   // returns the cluster ID, to recognise health checks from peers; optional
+	TLS      *tls.Config     // nil for plain HTTP
+	Verified *clientca.Conns // closes a connection whose client certificate is no longer trusted; requires TLS, and can be nil
+	Allowed  []netip.Prefix  // client networks that are allowed access
+	Tokens   []Token         // nil disables token authentication
 	NotReady func() []string
 	Status   func() Status
 	Workers  func() Workers
@@ -239,6 +241,9 @@ func Open(c Config) (*Server, error) {
 		IdleTimeout:                  2 * time.Minute,
 		MaxHeaderBytes:               32 << 10,
 		ErrorLog:                     slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug),
+	}
+	if c.Verified != nil {
+		s.watchClientCertificates()
 	}
 	var end context.CancelFunc
 	s.streams, end = context.WithCancel(context.Background())

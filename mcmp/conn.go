@@ -60,10 +60,15 @@ func (c *conn) serve(ctx context.Context) {
 		t := tls.Server(c.Conn, c.listener.TLS)
 		c.Conn = t
 		t.SetDeadline(time.Now().Add(readTimeout))
-		if err := t.Handshake(); err != nil {
+		err := t.Handshake()
+		if err == nil {
+			err = c.listener.Verified.Add(t.NetConn(), new(t.ConnectionState()))
+		}
+		if err != nil {
 			c.server.logRefusal(ctx, c.source, "", "", "handshake", explainTLS(err))
 			return
 		}
+		defer c.listener.Verified.Remove(t.NetConn())
 		t.SetDeadline(time.Time{})
 		if deny == "" {
 			deny = c.checkClientName(t.ConnectionState().PeerCertificates)
