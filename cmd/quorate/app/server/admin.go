@@ -89,6 +89,7 @@ func (s *Server) openAdmin() error {
 		if err != nil {
 			return err
 		}
+		ac.Verified = s.certificates.Conns("admin.tls")
 	}
 	if s.cfg.Metrics.Enabled {
 		s.registerMetrics()

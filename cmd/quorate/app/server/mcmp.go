@@ -69,6 +69,7 @@ func (s *Server) openMCMP() error {
 				return err
 			}
 			ml.ClientNames = l.TLS.ClientNames
+			ml.Verified = s.certificates.Conns(key + ".tls")
 		}
 		if ml.Listener, err = s.listen(l.Address, func() (net.Listener, error) { return hostenv.Listen(l.Address, key, s.log) }); err != nil {
 			return err

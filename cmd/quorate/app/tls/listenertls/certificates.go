@@ -55,6 +55,7 @@ type listenerTLS struct {
 	acme    *autotls.Store // nil unless the listener has tls.acme
 	current atomic.Pointer[tls.Config]
 	names   atomic.Pointer[servedNames]
+	conns   clientca.Conns
 }
 
 // New returns a Certificates without listeners.
@@ -162,9 +163,11 @@ func (c *Certificates) Reload(awaitStable bool) (renewedSections []string) {
 		report(p.Files, changed, err, "not_after", certfile.Summarize(&p.cert).NotAfter.UTC())
 	}
 	for _, a := range c.clientTrusts {
-		a.Names = a.source.Files() // the directories can have new files
-		changed, err := a.Reload(awaitStable, a.load)
+		changed, err := a.reload(awaitStable)
 		report(a.Files, changed, err, "crls", len(a.CRLs))
+		if changed && a.IncompleteFile != "" {
+			c.log.Warn("CA file is incomplete", "file", a.IncompleteFile, "advice", "the connections of a removed CA stay open until the file is repaired")
+		}
 	}
 	for key, s := range c.sections {
 		changed, err := s.files.Reload(awaitStable, s.reload)
@@ -190,9 +193,10 @@ func (c *Certificates) ReloadFailures() []filewatch.Files {
 	return nil
 }
 
-// rebuild regenerates the configuration of every listener from the loaded files, and drops the
-// files that are no longer used.
+// rebuild regenerates the configuration of every listener from the loaded files, closes the
+// connections that they exclude, and drops the files that are no longer used.
 func (c *Certificates) rebuild() {
+	c.closeUntrusted() // first; see clientca.Conns.SetTrust
 	usedPairs := map[config.Certificate]bool{}
 	usedTrusts := map[clientca.Source]bool{}
 	for _, l := range c.listeners {

@@ -25,6 +25,12 @@ func (a *clientTrust) load() (changed bool, err error) {
 	return changed, nil
 }
 
+// reload calls load if the files have changed. See Certificates.Reload for the argument.
+func (a *clientTrust) reload(awaitStable bool) (changed bool, err error) {
+	a.Names = a.source.Files() // the directories can have new files
+	return a.Reload(awaitStable, a.load)
+}
+
 // applyTo makes t verify client certificates against the current CAs and CRLs. Unlike
 // VerifyPeerCertificate, VerifyConnection is also called for resumed sessions.
 func (a *clientTrust) applyTo(t *tls.Config) {

@@ -62,6 +62,7 @@ func (c *Certificates) ConfigureTraffic(out *proxy.Listener, cfg *config.Config,
 		out.ClientCAs = func() *x509.CertPool { return current.Load().ClientCAs }
 		out.CheckClient = func(state tls.ConnectionState) error { return current.Load().VerifyConnection(state) }
 	}
+	out.Verified = c.Conns(key)
 	out.ClientCertHeaders = t.ClientCertHeaders
 	return nil
 }
