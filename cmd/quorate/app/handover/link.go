@@ -10,7 +10,7 @@
 //	             ◄──────────────────────  Ready      it has caught up, but accepts no clients yet
 //	TakeOver     ──────────────────────►             the predecessor accepts no more
 //	InFlight     ──────────────────────►             repeated from Start until the predecessor exits
-//	             ◄──────────────────────  State, ReopenLogs, DrainAddress or Stop
+//	             ◄──────────────────────  State, ReopenLogs, DrainAddress, TCPAllowlists or Stop
 //
 // The two can be different releases, so fields keep their names and meanings.
 package handover
@@ -43,6 +43,8 @@ type Message struct {
 	ReopenLogs   bool          `json:"reopen_logs,omitempty"`
 	DrainAddress *DrainAddress `json:"drain_address,omitempty"`
 	Stop         bool          `json:"stop,omitempty"`
+
+	TCPAllowlists map[string][]netip.Prefix `json:"tcp_allowlists,omitempty"` // after TakeOver; see proxy.Proxy.TCPAllowlists
 }
 
 // Start describes the predecessor at the time when it has given up the data directory.

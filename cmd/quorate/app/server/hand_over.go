@@ -192,6 +192,7 @@ func (s *Server) linger(ctx context.Context, t tasks, link *handover.Link, resta
 	var followers sync.WaitGroup
 	followers.Go(func() { s.reportInFlight(following, link) })
 	followers.Go(func() { s.obeySuccessor(following, link, stop) })
+	followers.Go(func() { s.watchClientTrust(following) })
 	s.proxy.Linger(ctx)
 	// The successor hears of an earlier process only through this one.
 	s.takeover.await(ctx)
@@ -199,6 +200,14 @@ func (s *Server) linger(ctx context.Context, t tasks, link *handover.Link, resta
 	endFollowing()
 	followers.Wait()
 	s.stopTraffic(t)
+}
+
+// watchClientTrust applies changed client CAs and CRLs to the remaining connections, until ctx is
+// canceled. The reloader must have stopped.
+func (s *Server) watchClientTrust(ctx context.Context) {
+	for range syncutil.Every(ctx, certCheckInterval) {
+		s.certificates.ReloadClientTrust()
+	}
 }
 
 // stopTraffic stops the tasks that stopControlPlane has left.
@@ -237,5 +246,8 @@ func (s *Server) obey(link *handover.Link, m handover.Message) {
 		_ = s.reloader.reopenLogs() // it logs a failure
 	case m.DrainAddress != nil:
 		s.drainAddress(*m.DrainAddress)
+	case len(m.TCPAllowlists) > 0:
+		s.takeover.send(m)
+		s.proxy.NarrowTCPAllowlists(m.TCPAllowlists)
 	}
 }
