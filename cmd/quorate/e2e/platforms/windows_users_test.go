@@ -28,7 +28,7 @@ func TestWindowsOtherLocalUsersCanOnlyView(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	commands := [][]string{{"hold", "w1"}, {"reload"}, {"backup", backup}}
 	for _, args := range commands {
-		if code, _, stderr := c.RunCLI(0, args...); code == 0 || !strings.Contains(stderr, "Run as administrator") {
+		if code, _, stderr := c.RunCLI(0, args...); code == 0 || !strings.Contains(stderr, "runs as administrator") {
 			t.Errorf("%v by another user: exit %d: %s", args, code, stderr)
 		}
 	}
