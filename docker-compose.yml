@@ -7,8 +7,9 @@
 # Ports are published on loopback only. The last digit identifies the replica:
 #   8081 8082 8083    client traffic
 #   6661 6662 6663    MCMP (the workers' proxyList). A worker must register an address that the containers can
-#                     reach, such as the gateway of their network. 127.0.0.1 does not work.
+#                     reach, such as the gateway of their network, 10.213.77.1. 127.0.0.1 does not work.
 #   7311 7312 7313    admin API, web console and metrics: quorate status --addr 127.0.0.1:7311
+#                     These ports can only view. To change the cluster, use docker compose exec.
 services:
   secret: # runs once to generate the cluster secret; all services use the image that it builds
     build: .
@@ -64,5 +65,9 @@ services:
   w4:
     <<: *worker
     command: [demo, worker, --name, w4, --mcmp, "lb1:6666,lb2:6666,lb3:6666"]
+
+networks:
+  default: # only its members can register as workers; see deploy/containers.yaml
+    ipam: {config: [{subnet: 10.213.77.0/24, gateway: 10.213.77.1}]}
 
 volumes: {secret: {}, lb1: {}, lb2: {}, lb3: {}}

@@ -4,15 +4,17 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync"
 
 	"github.com/quorate/quorate/admin/internal/localuser"
 	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/internal/loopdetect"
 )
 
 // Without tokens, the admin role takes the rights of the service. Other users of the replica's host have the view role.
-// Clients on other hosts have the admin role, because only those that the operator has listed can connect.
+// Clients on other hosts have admin.remote_role, and only those that the operator has listed can connect.
 
 // isUnprivilegedKey is the key of a func() bool in the context of a connection.
 type isUnprivilegedKey struct{}
@@ -30,19 +32,33 @@ func (s *Server) roleWithoutToken(r *http.Request, need permission) (string, err
 	isUnprivileged, _ := r.Context().Value(isUnprivilegedKey{}).(func() bool)
 	// A replica connects with the rights of the service, but any local user can register this port as a worker.
 	isFromTrafficPort := r.Header.Get(loopdetect.Passed) != ""
+	isRemoteViewer := s.cfg.RemoteClientsOnlyView && !isFromOwnHost(r)
 	switch {
-	case !isFromTrafficPort && (isUnprivileged == nil || !isUnprivileged()):
+	case !isFromTrafficPort && !isRemoteViewer && (isUnprivileged == nil || !isUnprivileged()):
 		return roleAdmin, nil
 	case roleRank[need.role] <= roleRank[roleView]:
 		return roleView, nil
+	case isRemoteViewer:
+		return "", s.reject(r, endpoint.Forbidden, "admin.remote_role is view, so other hosts can only view: "+ViewerAdvice(r))
 	case isFromTrafficPort:
 		return "", s.reject(r, endpoint.Forbidden, "a request through a traffic port can only view: connect to the admin port, or set admin.tokens_file")
 	}
-	return "", s.reject(r, endpoint.Forbidden, "other users of the replica's host can only view: "+LocalUserAdvice())
+	return "", s.reject(r, endpoint.Forbidden, "other users of the replica's host can only view: "+ViewerAdvice(r))
 }
 
-// LocalUserAdvice tells a user of the replica's host how to get the admin role, if no tokens are configured.
-func LocalUserAdvice() string { return localuser.Advice() + ", or set admin.tokens_file" }
+func isFromOwnHost(r *http.Request) bool {
+	peer, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && hostport.IsOwn(peer.Addr().Unmap())
+}
+
+// ViewerAdvice tells the sender of r how to get the admin role, if no tokens are configured.
+func ViewerAdvice(r *http.Request) string {
+	advice := "run quorate on the replica's host or in its container"
+	if isFromOwnHost(r) {
+		advice = localuser.Advice()
+	}
+	return advice + ", or set admin.tokens_file"
+}
 
 // RevealLocalUser lets a replica on this host find out which user runs this process. A client without a token calls
 // it before it connects, because on Windows, a service under a restricted account cannot inspect other accounts' processes.

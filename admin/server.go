@@ -62,6 +62,8 @@ type Config struct {
 
 	// RequiresCertificate means that TLS admits only the clients of a CA, so every local user who can connect is trusted.
 	RequiresCertificate bool
+	// RemoteClientsOnlyView gives the clients on other hosts the view role, if no tokens are configured.
+	RemoteClientsOnlyView bool
 
 	// The following callbacks query the history. They return an InvalidRequestError for an invalid
 	// query; any other error means that the history cannot be read. In the sequence from Events, an

@@ -6,8 +6,10 @@ cluster:
   secret_file: /run/quorate/secret
 mcmp:
   listeners: [0.0.0.0:6666]
-  allowed_cidrs: [127.0.0.0/8, "::1/128", 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
-# Connections to a published port come from Docker's bridge network, not from loopback.
+  # The network in docker-compose.yml. If a worker on the host is refused, add the address that the log names.
+  allowed_cidrs: [127.0.0.0/8, "::1/128", 10.213.77.0/24]
+# Connections to a published port come from a network of Docker, and can be those of any user of the host.
 admin:
   address: 0.0.0.0:7302
+  remote_role: view
   allowed_cidrs: [127.0.0.0/8, "::1/128", 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]

@@ -84,9 +84,14 @@ func TestPackagedConfiguration(t *testing.T) {
 
 func TestContainerConfiguration(t *testing.T) {
 	conf := loadConfig(t, readFile(t, "containers.yaml"), "/run/quorate/secret")
-	checkNetworks(t, conf, "10.1.2.3", "172.18.0.5", "192.168.1.7")
-	if cidrs := conf.Admin.AllowedCIDRs.Or(nil); !slices.Equal(cidrs, conf.MCMP.AllowedCIDRs.Or(nil)) {
-		t.Errorf("operators may come from %v only", cidrs)
+	checkNetworks(t, conf, "10.213.77.1")
+	for _, network := range conf.MCMP.AllowedCIDRs.Or(nil) {
+		if !network.Addr().IsLoopback() && !strings.Contains(readFile(t, "../docker-compose.yml"), "subnet: "+network.String()) {
+			t.Errorf("workers can come from %s, which is not the network of the containers", network)
+		}
+	}
+	if conf.Admin.RemoteRole != "view" {
+		t.Error("every user of the host controls the cluster through the published port")
 	}
 }
 

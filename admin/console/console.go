@@ -314,12 +314,12 @@ func (q *request) MayAct(role string) bool { return q.At == "" && q.May(role) }
 
 func (q *request) disclosure() fsm.Disclosure { return admin.DisclosureFor(q.Role) }
 
-// ViewOnlyAdvice says how a local user without a token gets the admin role. It is "" for all other users.
+// ViewOnlyAdvice says how a viewer without a token gets the admin role. It is "" for all other users.
 func (q *request) ViewOnlyAdvice() string {
 	if q.User != "" || q.Role != "view" {
 		return ""
 	}
-	return admin.LocalUserAdvice()
+	return admin.ViewerAdvice(q.Request)
 }
 
 // May reports whether the user has at least the given role. The deploy role has no rank, so the console

@@ -91,6 +91,7 @@ admin:                            # status, metrics, API, console
   tls: {cert_file: "", key_file: "", chain_file: "", key_password_file: "", key_alias: "", client_auth: none, client_ca_file: "",
     client_ca_dir: "", client_crl_file: "", client_crl_dir: "", client_crl_allow_expired: false, client_verify_depth: auto, min_version: "1.2"}
   allowed_cidrs: auto             # as mcmp
+  remote_role: admin
   tokens_file: ""                 # name, role (view|drain|admin), hash
   console: true
   manager: {enabled: true, check_nonce: true, allow_cmd: true}

@@ -73,6 +73,7 @@ func (s *Server) openAdmin() error {
 		Log:              s.log,
 	}
 	ac.RequiresCertificate = a.TLS.ClientAuth == "require"
+	ac.RemoteClientsOnlyView = a.RemoteRole == "view"
 	if a.AllowedCIDRs.Given {
 		ac.Allowed = append(ac.Allowed, loopback...) // a local `quorate status` must always work
 	} else if a.TokensFile != "" || a.TLS.ClientAuth == "require" {
