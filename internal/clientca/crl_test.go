@@ -150,3 +150,32 @@ func TestRevocationByAnotherKeyIsExplained(t *testing.T) {
 		}
 	}
 }
+
+// withUniversalString returns a CA with the key of ca, whose name is one letter in a string type that Go does not decode.
+func withUniversalString(t *testing.T, ca testcert.Certificate, letter byte) testcert.Certificate {
+	const universalString = 28
+	name := pkix.RDNSequence{{{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: asn1.RawValue{Tag: universalString, Bytes: []byte{0, 0, 0, letter}}}}}
+	template := *ca.TLS.Leaf
+	template.RawSubject, _ = asn1.Marshal(name)
+	der, err := x509.CreateCertificate(rand.Reader, &template, &template, template.PublicKey, ca.TLS.PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ca.TLS.Certificate = [][]byte{der}
+	if ca.TLS.Leaf, err = x509.ParseCertificate(der); err != nil {
+		t.Fatal(err)
+	}
+	return ca
+}
+
+func TestListBelongsToItsCAWhateverTheEncodingOfTheName(t *testing.T) {
+	first, second := withUniversalString(t, testcert.New("a"), 'a'), withUniversalString(t, testcert.New("b"), 'b')
+	revoked, other := first.Issue("alice"), second.Issue("bob")
+	cas, lists := []testcert.Certificate{second, first}, [][]byte{first.CRL(soon, revoked.Serial()), second.CRL(soon)}
+	if _, err := checkWith(t, cas, lists, revoked, first); !errors.Is(err, ErrRevoked) {
+		t.Errorf("the revoked client gets %v", err)
+	}
+	if _, err := checkWith(t, cas, lists, other, second); err != nil {
+		t.Errorf("the other CA's client gets %v", err)
+	}
+}

@@ -1,4 +1,4 @@
-package forwarded
+package certfile
 
 import (
 	"crypto/x509/pkix"
@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestSubjectIsOneUnambiguousLine(t *testing.T) {
+func TestNameIsOneUnambiguousLine(t *testing.T) {
 	const universalString = 28
 	attribute := func(value any, id ...int) pkix.AttributeTypeAndValue {
 		return pkix.AttributeTypeAndValue{Type: id, Value: value}
@@ -28,11 +28,11 @@ func TestSubjectIsOneUnambiguousLine(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := (&TLS{rawSubject: raw}).Subject(); got != want {
+		if got := FormatName(raw); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	if got := new(TLS).Subject(); got != "" {
-		t.Errorf("without a certificate: %s", got)
+	if got := FormatName(nil); got != "" {
+		t.Errorf("without a name: %s", got)
 	}
 }
