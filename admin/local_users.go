@@ -19,7 +19,7 @@ import (
 // isUnprivilegedKey is the key of a func() bool in the context of a connection.
 type isUnprivilegedKey struct{}
 
-// withLocalUser lets the requests of a connection ask about its user.
+// withLocalUser lets the requests of a connection look up its user.
 func (s *Server) withLocalUser(ctx context.Context, c net.Conn) context.Context {
 	if s.cfg.RequiresCertificate {
 		return ctx
@@ -51,7 +51,7 @@ func isFromOwnHost(r *http.Request) bool {
 	return err == nil && hostport.IsOwn(peer.Addr().Unmap())
 }
 
-// ViewerAdvice tells the sender of r how to get the admin role, if no tokens are configured.
+// ViewerAdvice explains how the sender of r gets the admin role, if no tokens are configured.
 func ViewerAdvice(r *http.Request) string {
 	advice := "run quorate on the replica's host or in its container"
 	if isFromOwnHost(r) {

@@ -314,7 +314,7 @@ func (q *request) MayAct(role string) bool { return q.At == "" && q.May(role) }
 
 func (q *request) disclosure() fsm.Disclosure { return admin.DisclosureFor(q.Role) }
 
-// ViewOnlyAdvice says how a viewer without a token gets the admin role. It is "" for all other users.
+// ViewOnlyAdvice explains how a viewer without a token gets the admin role. It is "" for all other users.
 func (q *request) ViewOnlyAdvice() string {
 	if q.User != "" || q.Role != "view" {
 		return ""

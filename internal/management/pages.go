@@ -1,6 +1,6 @@
 // Package management knows the pages with which Tomcat and WildFly are managed. Tomcat protects them
 // by the client's address, which a proxy replaces with its own. They are therefore forwarded only if
-// a rule says who can use them.
+// an access rule for their path admits the client.
 package management
 
 import (

@@ -5,7 +5,7 @@ import "github.com/quorate/quorate/fsm"
 // Once a site is declared, a worker is left out unless a site, an alias or a rule that names its balancer publishes
 // it; see fsm.State.RequiresSite.
 
-// An aliasRequirement says which virtual hosts without a site can get a request for which no rule names a balancer.
+// An aliasRequirement determines which virtual hosts without a site can get a request for which no rule names a balancer.
 type aliasRequirement uint8
 
 const (

@@ -26,7 +26,7 @@ func isInGroup(uid, gid int) bool {
 	return slices.Contains(groups, strconv.Itoa(gid))
 }
 
-// Advice tells a user how to get the rights of the service.
+// Advice explains how to get the rights of the service.
 func Advice() string {
 	group := groupName()
 	if group == "root" {

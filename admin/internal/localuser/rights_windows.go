@@ -41,7 +41,7 @@ func isPrivileged(user *windows.SID, groups []windows.SIDAndAttributes, service 
 	return isElevated || user.IsWellKnown(windows.WinLocalSystemSid) || user.Equals(service)
 }
 
-// Advice tells a user how to get the rights of the service. It names quorate, because other clients do not call Reveal.
+// Advice explains how to get the rights of the service. It names quorate, because other clients do not call Reveal.
 func Advice() string { return "use the quorate command in a Command Prompt that runs as administrator" }
 
 // Reveal lets other accounts read the identity of this process. A replica that runs under a restricted account,

@@ -33,7 +33,7 @@ func TCPHazards(listeners []config.TrafficListener, before, after *fsm.State) (l
 func restrictsAccess(r fsm.Rule) bool { return new(ruleInFile(r)).RestrictsAccess() }
 
 // isMeantFor reports whether r names only the port or the balancer of a TCP listener. A rule for
-// all requests is meant for it too, unless the listener says who can connect.
+// all requests is meant for it too, unless the listener has its own access control.
 func isMeantFor(r *fsm.Rule, l config.TrafficListener, all []config.TrafficListener, s *fsm.State) bool {
 	if slices.Contains(r.Ports, portOf(l)) {
 		return !slices.ContainsFunc(all, func(other config.TrafficListener) bool {
@@ -47,8 +47,8 @@ func isMeantFor(r *fsm.Rule, l config.TrafficListener, all []config.TrafficListe
 		return true
 	}
 	isForAll := haveSameConditions(r, &fsm.Rule{}) && len(r.AllowClients) > 0
-	saysWhoCanConnect := l.AllowedCIDRs.Given || (l.TLS != nil && l.TLS.ClientAuth == "require")
-	return isForAll && !saysWhoCanConnect
+	hasAccessControl := l.AllowedCIDRs.Given || (l.TLS != nil && l.TLS.ClientAuth == "require")
+	return isForAll && !hasAccessControl
 }
 
 func portOf(l config.TrafficListener) int {

@@ -24,14 +24,14 @@ func (b *Builder) reportManagementPages() {
 		isPublished := slices.ContainsFunc(naming, func(rule *yaml.Node) bool {
 			return valueOf(rule, "action") == "route" && slices.Contains([]string{a.Path, a.Path + "/", a.Path + "*"}, valueOf(rule, "path_prefix"))
 		})
-		if isPublished && !a.NeedsNoAccessRule && !slices.ContainsFunc(naming, saysWhoHasAccess) {
+		if isPublished && !a.NeedsNoAccessRule && !slices.ContainsFunc(naming, hasAccessControl) {
 			b.Warn("if %s is Tomcat's own application, its pages receive 403: to open them, start shared.rules with %s", a.Path, a.Rule())
 		}
 	}
 	b.Hint("Tomcat's /manager, /host-manager and /examples and WildFly's /wildfly-services receive 403 unless a rule for that path says who can use them")
 }
 
-func saysWhoHasAccess(rule *yaml.Node) bool {
+func hasAccessControl(rule *yaml.Node) bool {
 	return Child(rule, "allow_clients") != nil || Child(rule, "auth") != nil || valueOf(rule, "client_certificate") == "required"
 }
 
