@@ -227,10 +227,11 @@ func isCrossSiteFetch(r *http.Request) bool {
 
 func isMarked(r *http.Request) bool { return r.Header.Get("X-Quorate-Request") == "1" }
 
-// isFromOwnPage reports whether a browser has followed a link of the console.
-func isFromOwnPage(r *http.Request) bool {
+// isFromSettingsPage reports whether a browser has followed a link on that page of the console. Other clients can
+// also send a Referer with this host, after a redirect to the clean form of a path.
+func isFromSettingsPage(r *http.Request) bool {
 	page, err := url.Parse(r.Referer())
-	return r.Header.Get("Sec-Fetch-Site") == "same-origin" || (err == nil && page.Host != "" && page.Host == r.Host)
+	return r.Header.Get("Sec-Fetch-Site") == "same-origin" || (err == nil && page.Host == r.Host && page.Path == "/settings")
 }
 
 func (s *Server) listensOnLoopback() bool {

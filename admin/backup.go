@@ -27,7 +27,7 @@ type RestoreRequest struct {
 }
 
 func (s *Server) getBackup(c *call, _ *endpoint.None) (endpoint.None, error) {
-	if !c.user.hasToken && !isMarked(c.request) && !isFromOwnPage(c.request) {
+	if !c.user.hasToken && !isMarked(c.request) && !isFromSettingsPage(c.request) {
 		// An application that fetches URLs for its users can have the rights of the service, but sends neither header.
 		return endpoint.None{}, s.reject(c.request, endpoint.Forbidden, "without a token, the backup requires the header X-Quorate-Request: 1")
 	}

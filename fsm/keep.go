@@ -38,7 +38,7 @@ func (t applier) checkKeep(n *Node) string {
 				continue
 			}
 			// Taking a context that already accepts no new sessions costs nothing.
-			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) {
+			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || t.IsLeftOut(n, &v) {
 				continue
 			}
 			name := t.describeApplication(n, v.Aliases, c.Path)

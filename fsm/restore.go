@@ -156,8 +156,8 @@ func (r *restorePlanner) restoreSettings() (rejection string) {
 	if r.backup.Schema() < 2 {
 		want = want.Raised(r.state.Settings())
 	}
-	if r.state.Schema() >= siteRequiredSchema && r.backup.needsServeWithoutSite() {
-		want.ServeWithoutSite = true // as the finalization would have done
+	if r.backup.PredatesSiteRequirement() && !r.state.PredatesSiteRequirement() {
+		want.ServeWithoutSite = r.state.Settings().ServeWithoutSite || r.backup.needsServeWithoutSite()
 	}
 	want.Voters = r.state.Settings().Voters
 	return r.add(Command{Op: OpSettings, Settings: &want})

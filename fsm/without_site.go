@@ -2,6 +2,8 @@ package fsm
 
 import "slices"
 
+// Apply depends on this file, so a change requires a new schema version.
+
 // siteRequiredSchema is the first schema version in which declared sites keep requests from the workers that have
 // neither a site nor an alias.
 const siteRequiredSchema = 11
@@ -12,30 +14,49 @@ func (s *State) RequiresSite() bool {
 	return s.Schema() >= siteRequiredSchema && len(s.Settings().Sites) > 0 && !s.Settings().ServeWithoutSite
 }
 
-// IsLeftOut reports whether the virtual host v of n gets no requests, because s requires a site.
+// PredatesSiteRequirement reports whether s serves the workers without a site, although its settings cannot say so.
+func (s *State) PredatesSiteRequirement() bool { return s.Schema() < siteRequiredSchema }
+
+// IsLeftOut reports whether the virtual host v of n gets no requests at all, because s requires a site.
 func (s *State) IsLeftOut(n *Node, v *VHost) bool {
 	return s.RequiresSite() && n.needsSiteOrAlias() && s.lacksSiteAndAlias(n.Config.Balancer, v.Aliases) && !s.hasRuleFor(n.Config.Balancer)
 }
 
-// Apply depends on the remaining functions, so a change requires a new schema version.
+// A HostWithoutSite is a virtual host that loses requests while a site is required.
+type HostWithoutSite struct {
+	Worker   JVMRoute
+	Balancer string
+	Aliases  []string // nil if the worker has yet to register them
+}
 
-// needsServeWithoutSite reports whether s, whose schema version requires no site yet, has an application that would then
-// lose requests. That includes the applications whose workers are down or starting.
-func (s *State) needsServeWithoutSite() bool {
-	if s.Schema() >= siteRequiredSchema || len(s.Settings().Sites) == 0 {
-		return false
-	}
-	losesRequests := func(balancer string, aliases []string) bool {
+// HostsWithoutSite lists these virtual hosts, whether or not s requires a site. It includes those whose
+// workers are down or starting.
+func (s *State) HostsWithoutSite() (list []HostWithoutSite) {
+	add := func(worker JVMRoute, balancer string, aliases []string) {
 		// The default balancer also gets the requests that no rule sends to it.
-		return s.lacksSiteAndAlias(balancer, aliases) && (balancer == Lower(s.Settings().DefaultBalancer) || !s.hasRuleFor(balancer))
-	}
-	for _, n := range filtered(s.Nodes(), (*Node).needsSiteOrAlias) {
-		isStarting := len(n.VHosts) == 0 && losesRequests(n.Config.Balancer, nil)
-		if isStarting || slices.ContainsFunc(n.VHosts, func(v VHost) bool { return losesRequests(n.Config.Balancer, v.Aliases) }) {
-			return true
+		if s.lacksSiteAndAlias(balancer, aliases) && (balancer == Lower(s.Settings().DefaultBalancer) || !s.hasRuleFor(balancer)) {
+			list = append(list, HostWithoutSite{worker, balancer, aliases})
 		}
 	}
-	return slices.ContainsFunc(s.Outages(), func(o *Outage) bool { return !s.isTCPPath(o.Path) && losesRequests(o.Balancer, o.Aliases) })
+	for _, n := range filtered(s.Nodes(), (*Node).needsSiteOrAlias) {
+		if len(n.VHosts) == 0 {
+			add(n.Route, n.Config.Balancer, nil)
+		}
+		for _, v := range n.VHosts {
+			add(n.Route, n.Config.Balancer, v.Aliases)
+		}
+	}
+	for _, o := range s.Outages() {
+		if !s.isTCPPath(o.Path) {
+			add(o.Worker, o.Balancer, o.Aliases)
+		}
+	}
+	return list
+}
+
+// needsServeWithoutSite reports whether a raise of the schema version would take requests from an application.
+func (s *State) needsServeWithoutSite() bool {
+	return s.PredatesSiteRequirement() && len(s.Settings().Sites) > 0 && len(s.HostsWithoutSite()) > 0
 }
 
 // needsSiteOrAlias is false for a worker that an operator has published: a static one, or one behind a TCP listener.

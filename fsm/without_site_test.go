@@ -79,3 +79,27 @@ func TestRestoreOfAFinalizedClusterLeavesOutTheSameWorkers(t *testing.T) {
 		t.Error("the restore has published the worker")
 	}
 }
+
+func TestRestoreOfAnEarlierBackupKeepsTheSetting(t *testing.T) {
+	settings := DefaultSettings()
+	settings.Sites = []Site{{Hosts: []string{"shop.example"}, Path: "/", Balancer: "shop"}}
+	backup := applyAccepted(t, raisedState(t, siteRequiredSchema-1), Command{Op: OpSettings, Settings: &settings})
+	settings.ServeWithoutSite = true
+	now := applyAccepted(t, raisedState(t, SchemaVersion), Command{Op: OpSettings, Settings: &settings})
+	if applyAccepted(t, now, restoreCommands(now, backup)...).RequiresSite() {
+		t.Error("the restore would leave out the workers that have started since the backup")
+	}
+}
+
+func TestKeepDoesNotProtectAWorkerThatIsLeftOut(t *testing.T) {
+	for isServed, want := range map[bool]bool{false: true, true: false} {
+		settings := DefaultSettings()
+		settings.Sites, settings.ServeWithoutSite = []Site{{Hosts: []string{"shop.example"}, Path: "/", Balancer: "shop"}}, isServed
+		s := applyAccepted(t, raisedState(t, SchemaVersion), append(startWorker("w1", "", ""), Command{Op: OpSettings, Settings: &settings})...)
+		drain := Command{Op: OpDrain, Origin: FromOperator, Route: "w1"}
+		drain.SetKeep(1, nil)
+		if _, results := mustApply(t, s, Entry{Schema: s.Schema(), Time: s.Time(), Commands: []Command{drain}}); (results[0].Code == OK) != want {
+			t.Errorf("with serve_without_site %t: %+v", isServed, results[0])
+		}
+	}
+}

@@ -328,5 +328,8 @@ func (s *BypassSearch) otherHosts(c *bypassTrial, denied *deniedRequest) []strin
 		add(ofSites)
 		add(s.loadSamples().namesOfRules)
 	}
+	if !s.isExhausted() && denied.matched.RequiredBalancer() != "" {
+		add(s.loadSamples().known) // a route can take every name, and each can have another registered balancer
+	}
 	return hosts
 }

@@ -1,6 +1,10 @@
 package route
 
-import "github.com/quorate/quorate/fsm"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+)
 
 // Once a site is declared, a worker is left out unless a site, an alias or a rule that names its balancer publishes
 // it; see fsm.State.RequiresSite.
@@ -44,30 +48,15 @@ func (t *Table) describeLeftOut(n *Node) (cause, remedy string) {
 	return cause, remedy + " To let such workers serve the undeclared host names, set shared.serve_without_site to true."
 }
 
-// A LeftOutWorker has contexts that get no requests; see fsm.State.IsLeftOut.
-type LeftOutWorker struct {
-	*Node
-	IsWhole bool // it has no other contexts
-}
-
-// LeftOutWorkers lists these workers, in order of registration.
-func (t *Table) LeftOutWorkers() (list []LeftOutWorker) {
+// LeftOutWorkers lists the workers that have contexts, none of which gets requests; see fsm.State.IsLeftOut.
+func (t *Table) LeftOutWorkers() []*Node {
 	if t.requirement == needsNoAlias {
 		return nil
 	}
-	for _, n := range t.Nodes() {
+	return t.NodesThat(func(n *Node) bool {
 		record := n.Record()
-		var leftOut, all int
-		for i := range record.VHosts {
-			v := &record.VHosts[i]
-			all += len(v.Contexts)
-			if t.state.IsLeftOut(record, v) {
-				leftOut += len(v.Contexts)
-			}
-		}
-		if leftOut > 0 {
-			list = append(list, LeftOutWorker{n, leftOut == all})
-		}
-	}
-	return list
+		hasContexts := func(v fsm.VHost) bool { return len(v.Contexts) > 0 }
+		getsRequests := func(v fsm.VHost) bool { return hasContexts(v) && !t.state.IsLeftOut(record, &v) }
+		return slices.ContainsFunc(record.VHosts, hasContexts) && !slices.ContainsFunc(record.VHosts, getsRequests)
+	})
 }

@@ -20,9 +20,6 @@ func siteWithStrayWorker(t *testing.T) *fixture {
 func (w *fixture) leftOutRoutes() (routes string) {
 	for _, x := range w.table.LeftOutWorkers() {
 		routes += x.Route + " "
-		if !x.IsWhole {
-			routes += "partly "
-		}
 	}
 	return strings.TrimSpace(routes)
 }
@@ -84,7 +81,7 @@ func TestOnlyTheDefaultHostOfAWorkerWithAliasesIsLeftOut(t *testing.T) {
 	w.apply(t, appCommand(fsm.OpEnable, "docs", "localhost", "/tools"))
 	w.startTCP(t, 7)
 	w.checkOutcomes(t, map[string]string{"localhost/tools/": "404", "docs.example/docs/": "docs"})
-	if got := w.leftOutRoutes(); got != "stray docs partly" {
+	if got := w.leftOutRoutes(); got != "stray" {
 		t.Errorf("%q are left out", got)
 	}
 }

@@ -23,6 +23,7 @@ func TestGuideSites(t *testing.T) {
 		r.awaitReplica()
 
 		g.setUpSites()
+		g.loseBalancer()
 		g.nameApplications()
 		g.changeHostNames()
 		g.mistypeBalancer()
@@ -50,8 +51,10 @@ func (g *sitesGuide) addSnippet(text string) {
 		for line := range strings.Lines(block + "\n") {
 			if strings.HasPrefix(line, "    - ") {
 				g.lists[key] += line
-			} else {
+			} else if strings.HasSuffix(line, ":\n") {
 				key = line
+			} else if line != "\n" { // a setting that is no list
+				g.lists[line] = ""
 			}
 		}
 		g.saveSettings()
@@ -113,6 +116,13 @@ func (g *sitesGuide) setUpSites() {
 	g.expect("quorate why http://portal.example/billing2", "", 0, "only the balancer home")
 }
 
+func (g *sitesGuide) loseBalancer() {
+	g.expect("start-worker shop-3 --context /cart", "", 0, "")
+	g.expect("quorate status", "quorate status", 3, "(?i)no requests reach shop-3")
+	g.expectStatus("127.0.0.1/cart/", "404")
+	g.expect("kill $(cat shop-3.pid) && flock shop-3.lock true", "", 0, "")
+}
+
 func (g *sitesGuide) nameApplications() {
 	g.runAsShown("quorate hold", 0)
 	g.startWorker("blog-1", "--balancer blog --context /")
@@ -152,6 +162,8 @@ func (g *sitesGuide) mistypeBalancer() {
 }
 
 func (g *sitesGuide) adoptSite() {
+	g.addSnippet("serve_without_site")
+	g.applySettings()
 	g.startWorker("forum-1", "--context /forum")
 	g.startWorker("forum-2", "--context /forum")
 	g.install("set-balancer.sh", "start-worker $QUORATE_WORKER --balancer $1 --context /forum")

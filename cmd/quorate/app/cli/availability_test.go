@@ -61,7 +61,8 @@ func answersOfTheManual(here, there eligibility.Obstacles) map[string]bool {
 
 func TestEverythingAgreesWithTheTableOfObstacles(t *testing.T) {
 	t.Parallel()
-	if all, _ := json.Marshal(^parseObstacles(t, obstacleNames)); string(all) != "[]" {
+	// Workers that stand in for each other are left out together, so TestReleaseNoticesAWorkerOutsideItsSite covers that.
+	if all, _ := json.Marshal(^(parseObstacles(t, obstacleNames) | eligibility.LeftOut)); string(all) != "[]" {
 		t.Fatalf("the test lacks %s", all)
 	}
 	m := startAvailabilityModel(t)

@@ -33,7 +33,7 @@ func TestHazardousChangeOfSitesNeedsForce(t *testing.T) {
 	// The rename also takes a.example from its clients, but the hazard is reported first.
 	rename := applyCommandFor(t, "sites: [{hosts: [b.example], balancer: shop}]", rules)
 	runAgainst(s, rename).want(t, 1, "sites.yaml:3", "shared.rules[0].allow_clients", "new host b.example", "registered_balancer", "--force")
-	runAgainst(s, rename+" --dry-run").want(t, 3, "new host b.example", "past an access rule, so it requires --force")
+	runAgainst(s, rename+" --dry-run").want(t, 3, "new host b.example", "the hazards above, so it requires --force")
 	s.Get(t, "/admin", "Host: b.example").Want(t, http.StatusNotFound)
 
 	var preview admin.Settings
@@ -86,6 +86,10 @@ func TestReleaseNoticesAWorkerOutsideItsSite(t *testing.T) {
 	for _, args := range []string{"stray --wait-for a.example/shop", "stray --wait-for /shop", "stray --wait", "both --wait-for a.example/shop"} {
 		runAgainst(s, "release --timeout 1ms "+args).want(t, 1, "is in the balancer mycluster, but shared.sites gives its requests to another")
 	}
+	runAgainst(s, "release --timeout 1ms unnamed --wait-for /shop").want(t, 1, "no site has its balancer mycluster")
+	runAgainst(s, "status").want(t, 3, "reach unnamed")
+	runAgainst(s, "drain unnamed --keep 1 --dry-run").want(t, 0)
+	runAgainst(s, applyCommandFor(t, "serve_without_site: true")).want(t, 0)
 	runAgainst(s, "release unnamed --wait-for /shop").want(t, 0, "unnamed is in the balancer mycluster, so it does not serve a.example/shop")
 	for _, args := range []string{"member --wait-for /shop", "both --wait-for /shop", "unnamed --wait-for /other"} {
 		result := runAgainst(s, "release "+args)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -90,7 +91,7 @@ func requestWithHTTP1(c *tls.Conn, request string) func() error {
 
 func requestWithHTTP2(c *tls.Conn) func() error {
 	unused := c
-	client := &http.Client{Transport: &http.Transport{ForceAttemptHTTP2: true, DialTLS: func(_, _ string) (net.Conn, error) {
+	client := &http.Client{Transport: &http.Transport{ForceAttemptHTTP2: true, DialTLSContext: func(context.Context, string, string) (net.Conn, error) {
 		if unused == nil {
 			return nil, net.ErrClosed
 		}

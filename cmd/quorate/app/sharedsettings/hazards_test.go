@@ -337,6 +337,8 @@ func TestChangeThatLeavesOutWorkersIsRefused(t *testing.T) {
 		"setting deleted":     {withStock, setting + "SHOP_SITE", "SHOP_SITE", true},
 		"aliases ignored":     {withAlias, "SHOP_SITE", "use_alias: false, SHOP_SITE", true},
 		"rule deleted":        {withBeta, "SHOP_SITE" + betaRule, "SHOP_SITE", true},
+		"rule for some paths": {withStock, "", "SHOP_SITE, rules: [{path_prefix: /docs, action: route, balancer: mycluster}]", true},
+		"mistyped balancer":   {"shop localhost /", "SHOP_SITE", "sites: [{hosts: [shop.example], balancer: sohp}]", false},
 		"first site, setting": {withStock, "", setting + "SHOP_SITE", false},
 		"first site, alias":   {withAlias, "", "SHOP_SITE", false},
 		"first site, rule":    {withBeta, "", "SHOP_SITE" + betaRule, false},
@@ -344,7 +346,7 @@ func TestChangeThatLeavesOutWorkersIsRefused(t *testing.T) {
 	} {
 		before := withShared(t, clusterWith(t, statetest.Newest(t), c.workers), c.before)
 		got := describeHazards(before, withShared(t, before, c.after))
-		namesWayOut := strings.Contains(got, "on w1 would get no requests") && strings.Contains(got, "shared.serve_without_site: true")
+		namesWayOut := strings.Contains(got, "on w1 would no longer be served") && strings.Contains(got, "shared.serve_without_site: true")
 		if namesWayOut != c.isRefused || (got != "") != c.isRefused {
 			t.Errorf("%s: got %q", name, got)
 		}

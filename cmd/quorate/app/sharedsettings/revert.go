@@ -6,17 +6,26 @@ import (
 )
 
 // RevertText returns the configuration that restores the settings and static workers of then, the
-// state at index in the history. It omits the number of voters, which a revert never changes.
+// state at index in the history. It omits the number of voters, which a revert never changes. If then could not have
+// shared.serve_without_site yet, that setting stays as it is now.
 //
 // The history has masks in place of secrets, and equal masks can hide different secrets. They are
 // therefore replaced only from the very same version of the settings. Otherwise it returns an error, or
 // applying the text is refused. keepsSettings reports whether it is certain that no entry with
 // after < index <= to changed the settings.
-func (r *Recent) RevertText(then *fsm.State, index uint64, keepsSettings func(after, to uint64) bool) ([]byte, error) {
-	if exact := r.At(index); exact != nil {
-		return textWithoutVoters(exact, then), nil
+func (r *Recent) RevertText(then *fsm.State, now *fsm.Settings, index uint64, keepsSettings func(after, to uint64) bool) ([]byte, error) {
+	textOf := func(settings *fsm.Settings) []byte {
+		shared := ToConfigWithWorkers(settings, then)
+		shared.Voters.Given = false
+		if then.PredatesSiteRequirement() {
+			shared.ServeWithoutSite = now.ServeWithoutSite
+		}
+		return shared.Text()
 	}
-	text := textWithoutVoters(then.Settings(), then)
+	if exact := r.At(index); exact != nil {
+		return textOf(exact), nil
+	}
+	text := textOf(then.Settings())
 	_, err := config.LoadSent("history", text)
 	possibleMask := checkArchivedMasks(then)
 	if err == nil && possibleMask == nil { // nothing is masked
@@ -24,17 +33,11 @@ func (r *Recent) RevertText(then *fsm.State, index uint64, keepsSettings func(af
 	}
 	oldest, since := r.Oldest()
 	if oldest != nil && index < since && keepsSettings(index, since) {
-		return textWithoutVoters(oldest, then), nil
+		return textOf(oldest), nil
 	}
 	if err == nil { // applying the text would not be refused
 		return nil, possibleMask
 	}
 	// The refusal quotes values, in which the archives of earlier schema versions mask only some secrets.
-	return textWithoutVoters(then.Settings().Redacted(), then), nil
-}
-
-func textWithoutVoters(settings *fsm.Settings, s *fsm.State) []byte {
-	shared := ToConfigWithWorkers(settings, s)
-	shared.Voters.Given = false
-	return shared.Text()
+	return textOf(then.Settings().Redacted()), nil
 }

@@ -12,7 +12,7 @@ import (
 
 func revertText(t *testing.T, r *Recent, then *fsm.State, index uint64, keepsSettings func(after, to uint64) bool) []byte {
 	t.Helper()
-	text, err := r.RevertText(then, index, keepsSettings)
+	text, err := r.RevertText(then, then.Settings(), index, keepsSettings)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,5 +88,20 @@ func TestRevertTakesNoSecretFromAnEarlierVersion(t *testing.T) {
 	text := revertText(t, &recent, state.Redacted(), 6, func(uint64, uint64) bool { return true })
 	if err := new(Bodies).Check(text, true); endpoint.CodeOf(err) != endpoint.MaskedSecret {
 		t.Errorf("got %v for\n%s", err, text)
+	}
+}
+
+func TestRevertToBeforeTheFinalizationKeepsItsSetting(t *testing.T) {
+	unfinalized := fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: 10}})
+	now := fsm.DefaultSettings()
+	now.ServeWithoutSite = true
+	for then, want := range map[*fsm.State]bool{unfinalized: true, emptyNewestState(): false} {
+		text, err := new(Recent).RevertText(then, &now, 1, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if reverted, _, err := new(Bodies).Merge(text, &now, false); err != nil || reverted.ServeWithoutSite != want {
+			t.Errorf("schema %d: error %v, or the setting is not %t", then.Schema(), err, want)
+		}
 	}
 }

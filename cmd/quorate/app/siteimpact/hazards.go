@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -33,27 +34,36 @@ func Hazards(before, after *fsm.State) (list []*endpoint.Error) {
 	for _, m := range added[:min(len(added), maxHazards)] {
 		list = append(list, refuseMismatch(after, m))
 	}
-	if refusal := refuseLeavingOut(old, next); refusal != nil {
+	if refusal := refuseLeavingOut(before, after); refusal != nil {
 		list = append(list, refusal)
 	}
 	return list
 }
 
 // refuseLeavingOut returns a refusal if a change leaves out workers that could get requests before, and otherwise nil.
-func refuseLeavingOut(old, next *route.Table) *endpoint.Error {
-	wasLeftOut := map[string]bool{}
-	for _, w := range old.LeftOutWorkers() {
-		wasLeftOut[w.Route] = true
-	}
-	added := slices.DeleteFunc(next.LeftOutWorkers(), func(w route.LeftOutWorker) bool { return wasLeftOut[w.Route] })
-	if len(added) == 0 {
+// The workers of a former site do not count, because the setting would publish them without its access rules. The
+// impact of the change names them instead.
+func refuseLeavingOut(before, after *fsm.State) *endpoint.Error {
+	if !after.RequiresSite() {
 		return nil
 	}
-	var routes []string
-	for _, w := range added {
-		routes = append(routes, w.Route)
+	keyOf := func(h fsm.HostWithoutSite) string { return string(h.Worker) + " " + strings.Join(h.Aliases, ",") }
+	wasLeftOut := map[string]bool{}
+	for _, h := range before.HostsWithoutSite() {
+		wasLeftOut[keyOf(h)] = before.RequiresSite()
 	}
-	refusal := endpoint.Errorf(endpoint.Refused, "the applications without a site or an alias on %s would get no requests", textfmt.Some(routes, maxHazards))
+	var routes []string
+	for _, h := range after.HostsWithoutSite() {
+		if h.Aliases != nil && !wasLeftOut[keyOf(h)] && len(before.SitesOf(h.Balancer)) == 0 {
+			routes = append(routes, string(h.Worker))
+		}
+	}
+	if len(routes) == 0 {
+		return nil
+	}
+	slices.Sort(routes)
+	routes = slices.Compact(routes)
+	refusal := endpoint.Errorf(endpoint.Refused, "the applications without a site or an alias on %s would no longer be served", textfmt.Some(routes, maxHazards))
 	refusal.Hint = "To keep them in service under the undeclared host names, set shared.serve_without_site: true. Or declare a site for the balancer of each"
 	return refusal.In("shared.sites")
 }

@@ -37,7 +37,10 @@ func TestACMEPrivateKeysAreNeverInClear(t *testing.T) {
 	places := untar(t, bundle)
 	for _, path := range []string{"/", "/certificates", "/settings", "/time", "/metrics", "/api/v1/status", "/api/v1/certificates", "/api/v1/workers", "/api/v1/settings",
 		"/api/v1/history", "/api/v1/changes?from=1", "/api/v1/doctor", "/api/v1/traffic", "/api/v1/backup"} {
-		response, err := http.Get("http://" + c.Replicas[0].Admin + path)
+		request, err := http.NewRequest(http.MethodGet, "http://"+c.Replicas[0].Admin+path, nil)
+		c.Must(err)
+		request.Header.Set("X-Quorate-Request", "1")
+		response, err := http.DefaultClient.Do(request)
 		c.Must(err)
 		places[path], err = io.ReadAll(response.Body)
 		if response.Body.Close(); err != nil || response.StatusCode != http.StatusOK {

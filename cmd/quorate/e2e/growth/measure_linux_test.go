@@ -65,7 +65,10 @@ func (c *cluster) runWithReplica(text string) (output []byte, used cost, err err
 
 func (c *cluster) get(target string) ([]byte, error) {
 	defer http.DefaultClient.CloseIdleConnections()
-	response, err := http.Get("http://" + c.Replicas[0].Admin + target)
+	request, err := http.NewRequest(http.MethodGet, "http://"+c.Replicas[0].Admin+target, nil)
+	c.Must(err)
+	request.Header.Set("X-Quorate-Request", "1")
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return nil, err
 	}

@@ -120,9 +120,8 @@ func newlyRefusedHosts(before, after *route.Table) (losses []loss) {
 func leftOutProblems(a *analysis) []admin.Problem {
 	var routes, balancers []string
 	for _, w := range a.Table.LeftOutWorkers() {
-		if w.IsWhole {
-			routes, balancers = append(routes, w.Route), append(balancers, w.Record().Config.Balancer)
-		}
+		routes = append(routes, w.Route)
+		balancers = append(balancers, w.Record().Config.Balancer)
 	}
 	if len(routes) == 0 {
 		return nil
