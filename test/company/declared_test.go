@@ -23,7 +23,7 @@ func startWithSites(t *testing.T, sites ...string) *cluster {
 
 func (c *cluster) setSites(sites ...string) {
 	c.changeSettings(func(s *fsm.Settings) {
-		s.Sites = nil
+		s.Sites, s.ServeWithoutSite = nil, true
 		for _, text := range sites {
 			balancer, hosts, _ := strings.Cut(text, "=")
 			s.Sites = append(s.Sites, fsm.Site{Hosts: strings.Split(hosts, ","), Path: "/", Balancer: balancer})

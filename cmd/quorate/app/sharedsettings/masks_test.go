@@ -25,7 +25,7 @@ func TestPrintedMaskNeverReplacesItsSecret(t *testing.T) {
 		`applications: [{context: /a, health_check: {path: /a, headers: {X-Sig: hush}}}]`,
 	} {
 		s := replaceSettings(t, emptyNewestState(), "shared: {"+section+"}")
-		printed := textWithoutVoters(s.Settings().Redacted(), s)
+		printed := ToConfigWithWorkers(s.Settings().Redacted(), s).Text()
 		_, _, err := new(Bodies).Merge(printed, s.Settings(), false)
 		if endpoint.CodeOf(err) != endpoint.MaskedSecret || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: got %v", section, err)
@@ -38,7 +38,7 @@ func TestPrintedMaskNeverReplacesItsSecret(t *testing.T) {
 		var recent Recent
 		recent.Note(raftnode.Applied{Index: 5, State: s}, true)
 		for _, isKnown := range []bool{false, true} {
-			text, err := recent.RevertText(s.Redacted(), 1, func(_, _ uint64) bool { return isKnown })
+			text, err := recent.RevertText(s.Redacted(), s.Settings(), 1, func(_, _ uint64) bool { return isKnown })
 			isRefused := endpoint.CodeOf(err) == endpoint.MaskedSecret
 			if isRefused == isKnown || strings.Contains(string(text), "hush") != isKnown {
 				t.Errorf("%s: known secret %t: the revert returns %v", section, isKnown, err)
@@ -86,7 +86,7 @@ func TestOneOfSeveralLiteralAsterisksCanBeRemoved(t *testing.T) {
 
 func TestPrintedMaskInAPrefixIsRefused(t *testing.T) {
 	s := replaceSettings(t, emptyNewestState(), `shared: {rules: [{path_prefix: /a, replace_prefix: "/b;pwd=hush"}]}`)
-	_, _, err := new(Bodies).Merge(textWithoutVoters(s.Settings().Redacted(), s), s.Settings(), false)
+	_, _, err := new(Bodies).Merge(ToConfigWithWorkers(s.Settings().Redacted(), s).Text(), s.Settings(), false)
 	if endpoint.CodeOf(err) != endpoint.MaskedSecret {
 		t.Fatalf("got %v", err)
 	}
