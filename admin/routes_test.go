@@ -517,6 +517,7 @@ func TestApplicationThatFetchesURLsGetsNoBackup(t *testing.T) {
 	}{
 		"an application":            {nil, 403},
 		"a redirected application":  {[]string{"Referer", "http://elsewhere.example/"}, 403},
+		"another site's /settings":  {[]string{"Referer", "http://elsewhere.example/settings"}, 403},
 		"a redirect of this port":   {[]string{"Referer", s.url + "/api/v1//backup"}, 403},
 		"a link on another site":    {[]string{"Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate"}, 403},
 		"a script of the operator":  {[]string{"X-Quorate-Request", "1"}, 200},
