@@ -17,6 +17,7 @@ func TestFileBypassIsFound(t *testing.T) {
 		rules []string
 	}{
 		{"0.auth /www/secret: 1 /pub/secret", []string{secret, public + "/www", site}},
+		{"0.auth /www/secret: 1 /pub/secret", []string{secret, public + "/www, allow_clients: [all]", site}},
 		{"0.auth /www/secret/a: 1 /pub", []string{secret, public + "/www/secret/a/", site}},
 		{"0.auth /www/private: 1 /private", []string{secret + ", replace_prefix: /, action: files, root: /www/private", site}},
 		{"0.action /www/a.txt: 1 /pub/a.txt", []string{"path: /a.txt, action: reject", public + "/www", site}},
