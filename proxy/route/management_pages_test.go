@@ -55,6 +55,10 @@ func TestManagementPagesNeedARuleThatNamesThem(t *testing.T) {
 			rules:  []fsm.Rule{{PathPrefix: "/manager", Action: "route", Auth: fsm.Auth{Type: "none"}}},
 			closed: "/manager/html",
 		},
+		"exemption from a certificate": {
+			rules:  []fsm.Rule{{PathPrefix: "/manager", ClientCertificate: "none"}, {ClientCertificate: "required"}},
+			closed: "/manager/html",
+		},
 		"rewrites": {
 			rules: []fsm.Rule{
 				{PathRegex: "^/pages/(.*)", RewritePath: "/$1", AllowClients: all},
