@@ -33,8 +33,7 @@ type HostWithoutSite struct {
 // workers are down or starting.
 func (s *State) HostsWithoutSite() (list []HostWithoutSite) {
 	add := func(worker JVMRoute, balancer string, aliases []string) {
-		// The default balancer also gets the requests that no rule sends to it.
-		if s.lacksSiteAndAlias(balancer, aliases) && (balancer == Lower(s.Settings().DefaultBalancer) || !s.hasRuleFor(balancer)) {
+		if s.losesRequests(balancer, aliases) {
 			list = append(list, HostWithoutSite{worker, balancer, aliases})
 		}
 	}
@@ -56,7 +55,22 @@ func (s *State) HostsWithoutSite() (list []HostWithoutSite) {
 
 // needsServeWithoutSite reports whether a raise of the schema version would take requests from an application.
 func (s *State) needsServeWithoutSite() bool {
-	return s.PredatesSiteRequirement() && len(s.Settings().Sites) > 0 && len(s.HostsWithoutSite()) > 0
+	if !s.PredatesSiteRequirement() || len(s.Settings().Sites) == 0 {
+		return false
+	}
+	for d := range s.Departures() { // a worker that has been stopped can return
+		isAbsent := !d.Static && s.registeredNode(d.Worker) == nil && !s.isTCPPath(d.Contexts[0].Path)
+		if isAbsent && s.losesRequests(d.Balancer, d.Aliases) {
+			return true
+		}
+	}
+	return len(s.HostsWithoutSite()) > 0
+}
+
+// losesRequests reports whether a virtual host gets fewer requests while a site is required. The default balancer
+// otherwise also gets the requests that no rule sends to it.
+func (s *State) losesRequests(balancer string, aliases []string) bool {
+	return s.lacksSiteAndAlias(balancer, aliases) && (balancer == Lower(s.Settings().DefaultBalancer) || !s.hasRuleFor(balancer))
 }
 
 // needsSiteOrAlias is false for a worker that an operator has published: a static one, or one behind a TCP listener.

@@ -29,21 +29,23 @@ func TestFinalizationAndRestoreKeepWorkersWithoutASiteInService(t *testing.T) {
 		change       func(*Settings)
 		needsSetting bool
 	}{
-		"stock worker":                  {worker("", "localhost"), nil, true},
-		"stock WildFly":                 {worker("other", "default-host,localhost"), nil, true},
-		"starting worker":               {worker("", "localhost")[:1], nil, true},
-		"failed worker":                 {worker("", "localhost", expire), nil, true},
-		"outage":                        {worker("", "localhost", expire), func(s *Settings) { s.RemoveDelay = 0 }, true},
-		"rule for the default balancer": {worker("", "localhost"), routeTo("mycluster"), true},
-		"ignored alias":                 {worker("", "docs.example"), withoutAliases, true},
-		"no worker":                     {nil, nil, false},
-		"no site":                       {worker("", "localhost"), withoutSites, false},
-		"worker of the site":            {worker("shop", "localhost"), nil, false},
-		"alias":                         {worker("", "localhost,docs.example"), nil, false},
-		"alias for all hosts":           {worker("", "*"), withoutAliases, false},
-		"rule for the balancer":         {worker("beta", "localhost"), routeTo("Beta"), false},
-		"static worker":                 {static, nil, false},
-		"TCP worker":                    {tcp, nil, false},
+		"stock worker":                    {worker("", "localhost"), nil, true},
+		"stock WildFly":                   {worker("other", "default-host,localhost"), nil, true},
+		"starting worker":                 {worker("", "localhost")[:1], nil, true},
+		"failed worker":                   {worker("", "localhost", expire), nil, true},
+		"stopped worker":                  {worker("", "localhost", Command{Op: OpRemove, Route: "w1", Whole: true}), func(s *Settings) { s.RemoveDelay = 0 }, true},
+		"worker that has joined the site": {append(worker("", "localhost", Command{Op: OpRemove, Route: "w1", Whole: true}), worker("shop", "localhost")...), nil, false},
+		"outage":                          {worker("", "localhost", expire), func(s *Settings) { s.RemoveDelay = 0 }, true},
+		"rule for the default balancer":   {worker("", "localhost"), routeTo("mycluster"), true},
+		"ignored alias":                   {worker("", "docs.example"), withoutAliases, true},
+		"no worker":                       {nil, nil, false},
+		"no site":                         {worker("", "localhost"), withoutSites, false},
+		"worker of the site":              {worker("shop", "localhost"), nil, false},
+		"alias":                           {worker("", "localhost,docs.example"), nil, false},
+		"alias for all hosts":             {worker("", "*"), withoutAliases, false},
+		"rule for the balancer":           {worker("beta", "localhost"), routeTo("Beta"), false},
+		"static worker":                   {static, nil, false},
+		"TCP worker":                      {tcp, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := DefaultSettings()

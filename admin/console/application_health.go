@@ -122,6 +122,8 @@ type workerNote struct {
 	allFailing   bool   // the application fails its health check on all workers
 }
 
+const causeWithoutSite = "without a site"
+
 // noteOn returns the note for a context of a worker. Its cause is empty if there is nothing to report.
 func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	n := workerNote{route: w.Route, class: "planned"}
@@ -150,7 +152,7 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	case o.Has(eligibility.DeniesAll):
 		n.class, n.cause = "bad", "denying all requests"
 	case o.Has(eligibility.LeftOut):
-		n.class, n.cause = "bad", "without a site"
+		n.class, n.cause = "bad", causeWithoutSite
 	case o.Has(eligibility.Withheld):
 		n.cause = "withheld by a rollout"
 	case o.Has(eligibility.Avoided):
@@ -210,6 +212,8 @@ func (a *application) Reason() string {
 	switch u := a.Unavailable; {
 	case a.usesLastResort():
 		parts = append(parts, "traffic continues because no other worker is available")
+	case u == nil && a.Takes == 0 && slices.ContainsFunc(a.notes, func(n workerNote) bool { return n.cause == causeWithoutSite }):
+		parts = append(parts, "no request reaches it")
 	case u == nil && a.Takes == 0:
 		parts = append(parts, "its clients are served by other workers or by rules")
 	case u != nil && isVacantSite(u):

@@ -26,7 +26,7 @@ func closedApplication(f *Request, m *rules.Matched) int {
 	if i < 0 {
 		return -1
 	}
-	if a := &management.Applications[i]; m.Opens(a) || (a.AdmitsLoopback && f.isFromOwnHost()) {
+	if a := &management.Applications[i]; m.Opens(a, f.forRules()) || (a.AdmitsLoopback && f.isFromOwnHost()) {
 		return -1
 	}
 	return i

@@ -2,6 +2,7 @@ package route
 
 import (
 	"net/http"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -129,5 +130,21 @@ func TestManagementPageWithoutAWorkerIsNotFound(t *testing.T) {
 	w.start(t, 1, "localhost", 100, "/shop")
 	if d := Decide(w.table, requestFromText(t, "/manager/html")); d.Why != NoContext {
 		t.Errorf("%d, %s", d.Status, d.Cause())
+	}
+}
+
+func TestForgedAddressOpensNoManagementPage(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "localhost", 100, "/manager")
+	w.change(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{{PathPrefix: "/manager", Clients: []string{"10.0.0.0/8"}, AllowClients: []string{"all"}}}
+	})
+	for addresses, isServed := range map[[2]string]bool{{"10.0.0.1", "10.0.0.2"}: true, {"10.0.0.1", "192.0.2.7"}: false, {"192.0.2.7", "10.0.0.1"}: false} {
+		f := hostRequest("localhost/manager/html")
+		f.Client, f.OtherClient = netip.MustParseAddr(addresses[0]), new(netip.MustParseAddr(addresses[1]))
+		w.table.Match(f, new(Matched))
+		if d := Decide(w.table, f); (d.Node != nil) != isServed {
+			t.Errorf("%v: got %s", addresses, d.describeOutcome())
+		}
 	}
 }

@@ -87,7 +87,7 @@ func TestReleaseNoticesAWorkerOutsideItsSite(t *testing.T) {
 		runAgainst(s, "release --timeout 1ms "+args).want(t, 1, "is in the balancer mycluster, but shared.sites gives its requests to another")
 	}
 	runAgainst(s, "release --timeout 1ms unnamed --wait-for /shop").want(t, 1, "no site has its balancer mycluster")
-	runAgainst(s, "status").want(t, 3, "reach unnamed")
+	runAgainst(s, "status").want(t, 0, "no requests reach unnamed")
 	runAgainst(s, "drain unnamed --keep 1 --dry-run").want(t, 0)
 	runAgainst(s, applyCommandFor(t, "serve_without_site: true")).want(t, 0)
 	runAgainst(s, "release unnamed --wait-for /shop").want(t, 0, "unnamed is in the balancer mycluster, so it does not serve a.example/shop")

@@ -117,22 +117,14 @@ func newlyRefusedHosts(before, after *route.Table) (losses []loss) {
 }
 
 // leftOutProblems reports the workers that get no requests, because they have neither a site nor an alias.
-func leftOutProblems(a *analysis) []admin.Problem {
-	var routes, balancers []string
-	for _, w := range a.Table.LeftOutWorkers() {
-		routes = append(routes, w.Route)
-		balancers = append(balancers, w.Record().Config.Balancer)
+func leftOutProblems(a *analysis) (list []admin.Problem) {
+	workers := a.Table.LeftOutWorkers()
+	for _, w := range workers[:min(len(workers), maxHostProblems)] {
+		summary := "no requests reach " + w.Route
+		list = append(list, admin.Problem{Code: problem.WorkerWithoutSite, Worker: w.Route, Summary: summary,
+			Detail: summary + ", because no site has the balancer " + w.Record().Config.Balancer + ", and no alias applies"})
 	}
-	if len(routes) == 0 {
-		return nil
-	}
-	slices.Sort(balancers)
-	p := admin.Problem{Code: problem.WorkerWithoutSite, Summary: "no requests reach " + textfmt.Some(routes, 3)}
-	p.Detail = p.Summary + ", because no site has the balancer " + textfmt.Some(slices.Compact(balancers), 3) + ", and no alias applies"
-	if len(routes) == 1 {
-		p.Worker = routes[0]
-	}
-	return []admin.Problem{p}
+	return list
 }
 
 // mismatchProblems reports the hosts of declared sites whose requests reach another application.
