@@ -31,7 +31,8 @@ var Tenants = []Worker{
 }
 
 // Stray is a worker of the mall that has started without its balancer. Like a stock server, it lists no name.
-var Stray = Worker{Name: "stray1", App: mallPath, Host: StrayHost}
+// No SiteVisit asks for its path, because with serve_without_site it rightly serves every host name without a site.
+var Stray = Worker{Name: "stray1", App: mallPath + "/stray", Host: StrayHost}
 
 // StrayHost is a name under which Stray would get requests if no site were declared.
 const StrayHost = "default-host"
