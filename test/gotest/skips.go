@@ -13,6 +13,7 @@ var allowedSkips = []string{
 	"curl is not installed",
 	"git is not installed",
 	"keytool is not installed",
+	"lsof is not installed",
 	"node is not installed",
 	"wstest is not installed",
 

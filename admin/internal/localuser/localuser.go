@@ -10,11 +10,11 @@ import (
 )
 
 // IsUnprivileged reports whether c comes from this host, and not provably from a user with the rights of the
-// service. It is always false on a host that does not report the owner of a socket.
+// service.
 func IsUnprivileged(c net.Conn) bool {
 	peer, isTCP := c.RemoteAddr().(*net.TCPAddr)
 	own, _ := c.LocalAddr().(*net.TCPAddr)
-	if !isTCP || own == nil || !hostport.IsOwn(peer.AddrPort().Addr().Unmap()) || !isSupported() {
+	if !isTCP || own == nil || !hostport.IsOwn(peer.AddrPort().Addr().Unmap()) {
 		return false
 	}
 	return !hasPrivilegedOwner(peer, own)

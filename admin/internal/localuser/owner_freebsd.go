@@ -2,22 +2,18 @@ package localuser
 
 import (
 	"net"
-	"sync"
 
 	"golang.org/x/sys/unix"
 )
 
-var isListUnderstood = sync.OnceValue(func() bool { return !missesOwnSocket(socketOwner) })
-
-// isSupported reports whether this process can find root's sockets. If it cannot, requiring a proof
-// would lock the operator out.
-func isSupported() bool {
+// seesOtherUsers reports whether socketOwner can find the sockets of other users, such as root.
+func seesOtherUsers() bool {
 	for _, name := range []string{"security.bsd.see_other_uids", "security.bsd.see_other_gids"} {
-		if isAllowed, err := unix.SysctlUint32(name); err == nil && isAllowed == 0 && unix.Geteuid() != 0 {
-			return false
+		if isAllowed, err := unix.SysctlUint32(name); err == nil && isAllowed == 0 {
+			return unix.Geteuid() == 0
 		}
 	}
-	return isListUnderstood()
+	return true
 }
 
 // socketOwner returns the user of the connected socket with the given addresses. It reads the list of all

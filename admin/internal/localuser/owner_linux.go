@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func isSupported() bool { return true }
+func seesOtherUsers() bool { return true }
 
 // socketOwner returns the user of the connected socket with the given addresses. It does not find a socket that
 // its process has closed, because the kernel reports root as the owner of that.

@@ -3,6 +3,7 @@ package localuser
 import (
 	"net"
 	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/quorate/quorate/test/testenv"
@@ -28,6 +29,22 @@ func TestOnlyAnOpenSocketHasAnOwner(t *testing.T) {
 			t.Errorf("%s: a listener stands in for the connection of %d", name, uid)
 		}
 		listener.Close()
+	}
+}
+
+func TestRealLsofFindsOnlyAnOpenSocket(t *testing.T) {
+	if _, err := exec.LookPath("lsof"); err != nil {
+		t.Skip("lsof is not installed")
+	}
+	client, _ := connect(t, testenv.Listen(t))
+	local, remote := client.LocalAddr().(*net.TCPAddr), client.RemoteAddr().(*net.TCPAddr)
+	testenv.Eventually(t, "lsof finds the socket", func() bool { // it reads /proc too
+		uid, found := ownerByLsof(local, remote)
+		return found && uid == os.Geteuid()
+	})
+	client.Close()
+	if uid, found := ownerByLsof(local, remote); found {
+		t.Errorf("the closed socket belongs to %d", uid)
 	}
 }
 

@@ -2,9 +2,13 @@
 
 package localuser
 
-import "net"
+import (
+	"net"
+	"os"
+)
 
-// isSupported is false. Since version 27, macOS shows a process only its own sockets, unless it runs as root.
-func isSupported() bool { return false }
+// seesOtherUsers reports whether socketOwner can find the sockets of other users, such as root.
+func seesOtherUsers() bool { return os.Geteuid() == 0 }
 
-func socketOwner(local, remote *net.TCPAddr) (uid int, found bool) { return 0, false }
+// socketOwner returns the user of the connected socket with the given addresses.
+func socketOwner(local, remote *net.TCPAddr) (uid int, found bool) { return ownerByLsof(local, remote) }

@@ -10,8 +10,6 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-func isSupported() bool { return true }
-
 // A socket is an entry of the host's TCP tables.
 type socket struct {
 	local, remote *net.TCPAddr

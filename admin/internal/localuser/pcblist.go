@@ -3,8 +3,6 @@ package localuser
 import (
 	"encoding/binary"
 	"net"
-	"os"
-	"time"
 )
 
 // Only FreeBSD uses this file. It has no build constraint, so that its tests run on every platform.
@@ -50,21 +48,4 @@ func ownerInPCBList(list []byte, local, remote *net.TCPAddr) (uid int, found boo
 		list = list[size:]
 	}
 	return 0, false
-}
-
-// missesOwnSocket reports whether findOwner fails to attribute a connection of this process to its user, as it would
-// if the kernel's layout changed. A failure to connect is no evidence of that, because another user can cause it.
-func missesOwnSocket(findOwner func(local, remote *net.TCPAddr) (uid int, found bool)) bool {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return false
-	}
-	defer listener.Close()
-	conn, err := net.DialTimeout("tcp", listener.Addr().String(), time.Second)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	uid, found := findOwner(conn.LocalAddr().(*net.TCPAddr), conn.RemoteAddr().(*net.TCPAddr))
-	return !found || uid != os.Geteuid()
 }

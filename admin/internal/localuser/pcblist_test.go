@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"testing"
 )
@@ -67,17 +66,6 @@ func TestOwnerInPCBList(t *testing.T) {
 	} {
 		if uid, found := ownerInPCBList(c.list, tcpAddress(c.local), tcpAddress(c.remote)); uid != c.uid || found != c.found {
 			t.Errorf("%s: user %d, found %t, want %d, %t", c.name, uid, found, c.uid, c.found)
-		}
-	}
-}
-
-func TestMissingOrMisreadOwnSocketIsNoticed(t *testing.T) {
-	for _, c := range []struct {
-		uid         int
-		found, want bool
-	}{{os.Geteuid(), true, false}, {os.Geteuid(), false, true}, {os.Geteuid() + 1, true, true}} {
-		if got := missesOwnSocket(func(_, _ *net.TCPAddr) (int, bool) { return c.uid, c.found }); got != c.want {
-			t.Errorf("user %d, found %t: misses %t, want %t", c.uid, c.found, got, c.want)
 		}
 	}
 }

@@ -28,6 +28,9 @@ func isInGroup(uid, gid int) bool {
 
 // Advice explains how to get the rights of the service.
 func Advice() string {
+	if !seesOtherUsers() {
+		return "use sudo -u '#" + strconv.Itoa(os.Geteuid()) + "' to act as the replica's user"
+	}
 	group := groupName()
 	if group == "root" {
 		return "use sudo"
