@@ -121,7 +121,7 @@ func (c *fileBypassCheck) findHost(r, server *scope, file string, restriction *s
 	return ""
 }
 
-// onlyAllowsAll reports whether the rule serves nothing itself, but says that its requests are open to all clients.
+// onlyAllowsAll reports whether the rule serves nothing itself, but declares its requests open to all clients.
 func (s *scope) onlyAllowsAll() bool {
 	return s.Action == "" && slices.Equal(s.AllowClients, []string{"all"})
 }

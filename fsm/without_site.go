@@ -14,7 +14,7 @@ func (s *State) RequiresSite() bool {
 	return s.Schema() >= siteRequiredSchema && len(s.Settings().Sites) > 0 && !s.Settings().ServeWithoutSite
 }
 
-// PredatesSiteRequirement reports whether s serves the workers without a site, although its settings cannot say so.
+// PredatesSiteRequirement reports whether s serves the workers without a site, although its settings cannot express that.
 func (s *State) PredatesSiteRequirement() bool { return s.Schema() < siteRequiredSchema }
 
 // IsLeftOut reports whether the virtual host v of n gets no requests at all, because s requires a site.

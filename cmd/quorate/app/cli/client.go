@@ -74,7 +74,7 @@ func (g *globals) newClient() (*apiClient, error) {
 		}
 	}
 	if c.token == "" {
-		_ = admin.RevealLocalUser() // after a failure, the command can still view, and a refusal says what to do
+		_ = admin.RevealLocalUser() // after a failure, the command can still view, and a refusal includes advice
 	}
 	c.http = &http.Client{Timeout: 10 * time.Second, Transport: newTransport(conf)}
 	if g.transport != nil {
