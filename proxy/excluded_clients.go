@@ -50,6 +50,13 @@ func (p *Proxy) excludeClients(reason string, isExcluded func(*clientConn) bool)
 	}
 }
 
+// SetTrustedProxies is like Tune, but changes only TrustedProxies.
+func (p *Proxy) SetTrustedProxies(networks []netip.Prefix) {
+	t := *p.tuning.Load()
+	t.TrustedProxies = networks
+	p.Tune(t)
+}
+
 // excludeUntrustedProxies resets the connections whose PROXY header t would not accept.
 func (p *Proxy) excludeUntrustedProxies(t *Tuning) {
 	p.excludeClients(errUntrustedProxy.Error(), func(c *clientConn) bool {

@@ -140,7 +140,7 @@ func TestRemovedProxyLosesOnlyItsProxiedConnections(t *testing.T) {
 	trust("127.0.0.1/32")
 	proxied.get().want(t, 200, "192.0.2.7")
 
-	trust("192.0.2.0/24")
+	r.SetTrustedProxies([]netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")})
 	wantEnd(t, proxied)
 	plain.get().want(t, 200, "")
 	r.wantLoggedOnce(t, `msg="client connections closed" connections=1 reason="the address is not in traffic.trusted_proxies"`)

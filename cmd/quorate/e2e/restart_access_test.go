@@ -47,7 +47,7 @@ func echoByte(conn net.Conn) error {
 func TestReplacedProcessClosesTheConnectionsOfExcludedClients(t *testing.T) {
 	t.Parallel()
 	ca, crl := testcert.New("ca"), filepath.Join(t.TempDir(), "crl.pem")
-	alice, bob, soon := ca.Issue("alice"), ca.Issue("bob"), time.Now().Add(time.Hour)
+	alice, bob, carol, soon := ca.Issue("alice"), ca.Issue("bob"), ca.Issue("carol"), time.Now().Add(time.Hour)
 	caFile, key, err := ca.Write(t.TempDir(), "ca")
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +77,7 @@ func TestReplacedProcessClosesTheConnectionsOfExcludedClients(t *testing.T) {
 		}
 	}
 	first := r.PID()
-	kept, revoked := connect(alice), connect(bob)
+	kept, revoked, revokedInNewFile := connect(alice), connect(bob), connect(carol)
 
 	c.Must(r.RestartInPlace())
 	c.Must(echoByte(revoked))
@@ -85,9 +85,15 @@ func TestReplacedProcessClosesTheConnectionsOfExcludedClients(t *testing.T) {
 	awaitEnd(revoked)
 	c.Must(echoByte(kept))
 
-	// The first process learns of the allowlist through the second one.
 	file, err := os.ReadFile(r.File)
 	c.Must(err)
+	c.WriteFile(crl+".2", string(ca.CRL(soon, carol.Serial())))
+	c.WriteFile(r.File, strings.Replace(string(file), crl, crl+".2", 1))
+	e2ekit.AwaitCLI(t, c, "reload", 0)
+	awaitEnd(revokedInNewFile)
+	c.Must(echoByte(kept))
+
+	// The first process learns of the allowlist through the second one.
 	const balancer = "balancer: db"
 	c.WriteFile(r.File, strings.Replace(string(file), balancer, balancer+", allowed_cidrs: [192.0.2.0/24]", 1))
 	c.Must(r.RestartInPlace())

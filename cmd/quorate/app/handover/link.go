@@ -10,7 +10,7 @@
 //	             ◄──────────────────────  Ready      it has caught up, but accepts no clients yet
 //	TakeOver     ──────────────────────►             the predecessor accepts no more
 //	InFlight     ──────────────────────►             repeated from Start until the predecessor exits
-//	             ◄──────────────────────  State, ReopenLogs, DrainAddress, TCPAllowlists or Stop
+//	             ◄──────────────────────  State, ReopenLogs, DrainAddress, Admission or Stop
 //
 // The two can be different releases, so fields keep their names and meanings.
 package handover
@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/clientca"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -42,9 +43,8 @@ type Message struct {
 	State        *State        `json:"state,omitempty"`
 	ReopenLogs   bool          `json:"reopen_logs,omitempty"`
 	DrainAddress *DrainAddress `json:"drain_address,omitempty"`
+	Admission    *Admission    `json:"admission,omitempty"` // after TakeOver, and after each reload
 	Stop         bool          `json:"stop,omitempty"`
-
-	TCPAllowlists map[string][]netip.Prefix `json:"tcp_allowlists,omitempty"` // after TakeOver; see proxy.Proxy.TCPAllowlists
 }
 
 // Start describes the predecessor at the time when it has given up the data directory.
@@ -74,6 +74,13 @@ type TakeOver struct {
 type State struct {
 	Index    uint64 `json:"index"`
 	Snapshot []byte `json:"snapshot"`
+}
+
+// Admission describes the clients that the successor admits. The predecessor closes the connections of all others.
+type Admission struct {
+	TCPAllowlists  map[string][]netip.Prefix  `json:"tcp_allowlists"` // see proxy.Proxy.TCPAllowlists
+	TrustedProxies []netip.Prefix             `json:"trusted_proxies"`
+	ClientCAs      map[string]clientca.Source `json:"client_cas"` // see listenertls.ClientCAs
 }
 
 // DrainAddress repeats a step of a floating IP address's move for the predecessor's connections.

@@ -202,14 +202,6 @@ func (s *Server) linger(ctx context.Context, t tasks, link *handover.Link, resta
 	s.stopTraffic(t)
 }
 
-// watchClientTrust applies changed client CAs and CRLs to the remaining connections, until ctx is
-// canceled. The reloader must have stopped.
-func (s *Server) watchClientTrust(ctx context.Context) {
-	for range syncutil.Every(ctx, certCheckInterval) {
-		s.certificates.ReloadClientTrust()
-	}
-}
-
 // stopTraffic stops the tasks that stopControlPlane has left.
 func (s *Server) stopTraffic(t tasks) {
 	t.traffic.stopAll()
@@ -246,8 +238,8 @@ func (s *Server) obey(link *handover.Link, m handover.Message) {
 		_ = s.reloader.reopenLogs() // it logs a failure
 	case m.DrainAddress != nil:
 		s.drainAddress(*m.DrainAddress)
-	case len(m.TCPAllowlists) > 0:
+	case m.Admission != nil:
 		s.takeover.send(m)
-		s.proxy.NarrowTCPAllowlists(m.TCPAllowlists)
+		s.followAdmission(m.Admission)
 	}
 }

@@ -229,6 +229,7 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 			changed = appendUnique(changed, key)
 		}
 	}
+	r.s.shareAdmission(next)
 	r.running = next
 	r.s.latestCfg.Store(conf)
 	r.s.configFile.current.Store(conf)

@@ -111,6 +111,7 @@ type Server struct {
 	// During a restart, these replace the reasons why the replica is not ready: for the clients of the old
 	// process, and for the admin port of the new one.
 	frozenReadiness, predecessorReadiness atomic.Pointer[[]string]
+	successorAdmission                    atomic.Pointer[handover.Admission] // nil until a successor has taken over
 
 	addresses      admin.Addresses // listen addresses, except the cluster and gossip ones; see listenAddresses
 	registry       *prometheus.Registry

@@ -129,7 +129,7 @@ func (s *Server) takeOver(ctx context.Context, t tasks) error {
 	if order != nil {
 		s.floating.Inherit(order.FloatingIPs)
 		s.restarts.record(order.Restart)
-		s.takeover.Send(handover.Message{TCPAllowlists: s.proxy.TCPAllowlists()})
+		s.shareAdmission(s.cfg)
 	} else { // it has been killed
 		s.restarts.record(admin.Restart{State: admin.RestartDone, Started: s.takeover.start.Restart.Started, PID: os.Getpid(), Version: s.options.Version})
 	}

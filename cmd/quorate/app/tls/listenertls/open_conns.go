@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
+	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/clientca"
 )
 
@@ -37,9 +39,26 @@ func (c *Certificates) logClosed(closed []error, kind error, reason string) {
 	}
 }
 
-// ReloadClientTrust replaces Reload in a process that only serves its remaining connections. It
-// reloads just the client CAs and CRLs, and leaves it to the successor to report on the files.
-func (c *Certificates) ReloadClientTrust() {
+// ClientCAs returns the CA and CRL files of the traffic listeners that verify clients, by their address.
+func ClientCAs(cfg *config.Config) map[string]clientca.Source {
+	sources, files := map[string]clientca.Source{}, listenerFiles(cfg)
+	for i, l := range cfg.Traffic.Listeners {
+		if f := files[localconfig.ListenerKey("traffic", i)+".tls"]; f.verifiesClients() {
+			sources[l.Address] = f.clients
+		}
+	}
+	return sources
+}
+
+// FollowClientCAs replaces Reload in a process that only serves its remaining connections. It switches the listeners
+// of cfg to the successor's ClientCAs, and reloads just those files. The successor reports invalid files.
+func (c *Certificates) FollowClientCAs(cfg *config.Config, sources map[string]clientca.Source) {
+	for i, l := range cfg.Traffic.Listeners {
+		key := localconfig.ListenerKey("traffic", i) + ".tls"
+		if source, found := sources[l.Address]; found && c.Conns(key) != nil && source != c.listeners[key].files.clients {
+			_ = c.setFiles(map[string]tlsFiles{key: {c.listeners[key].files.pairs, source}})
+		}
+	}
 	for _, a := range c.clientTrusts {
 		if changed, _ := a.reload(true); changed {
 			c.rebuild()
