@@ -20,6 +20,9 @@ type ContextHealth struct {
 	// AllFailing is true if the application fails its health check on all of its workers, so that the
 	// check is ignored. The status then has the problem `all_health_checks_failing`.
 	AllFailing bool `json:"all_failing,omitempty"`
+	// Standby is true for a TCP worker that responds to its health check with a failure, while its application has
+	// `min_workers: 1`. That is the normal state of a [standby database](tcp.md#databases), and no problem.
+	Standby bool `json:"standby,omitempty"`
 }
 
 // Phrase returns the state as a phrase that can follow the application's path.

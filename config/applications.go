@@ -18,9 +18,10 @@ type Application struct {
 	Balancer         string              `key:"balancer" rule:"balancer_or_none" doc:"Apply only to the workers of this balancer. Omit to match all"`
 	MinWorkers       int                 `key:"min_workers" default:"0" doc:"Fewer available workers are reported as a problem. If set, the application returns 503 instead of 404 when it has no worker"`
 	HealthCheck      *HealthCheck        `key:"health_check" also:"health|healthcheck|check" doc:"Active health check of the application on each worker"`
+	ConnectCheck     bool                `key:"connect_check" also:"tcp_check" default:"false" doc:"Connect to each TCP worker at upstream.health.interval, even while it is healthy. MySQL and MariaDB block a replica that does that"`
 	OutlierDetection bool                `key:"outlier_detection" default:"false" doc:"Temporarily send no new sessions to a worker whose error rate is much higher than that of its peers"`
 	SlowStart        time.Duration       `key:"slow_start" also:"slowstart" default:"0s" doc:"Time over which a new or recovered worker's share of new sessions ramps up. 0: no ramp"`
-	Balancing        string              `key:"balancing" also:"balance|lb_policy|algorithm" default:"auto" oneof:"auto|round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. All are weighted by the load factor. auto: round-robin that avoids workers that lag"`
+	Balancing        string              `key:"balancing" also:"balance|lb_policy|algorithm" default:"auto" oneof:"auto|round_robin|least_requests|client_hash" doc:"Load-balancing algorithm for new sessions. auto: round-robin that avoids workers that lag; client_hash: a client's address always reaches the same worker"`
 	Locality         string              `key:"locality" default:"auto" oneof:"auto|off" doc:"Whether new sessions stay in the zone of their replica. auto: if there are shared.zones; off: use all zones alike"`
 	SessionTimeout   time.Duration       `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: 30m if the application has shown sessions"`
 	AffinityCookie   string              `key:"affinity_cookie" also:"cookie|session_cookie" rule:"own_cookie" doc:"Name of a cookie that quorate sets, for applications whose session IDs contain no route"`

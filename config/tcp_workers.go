@@ -11,7 +11,7 @@ import (
 // The keys that apply to connections. A new key is refused for TCP until it is listed here.
 var (
 	tcpWorkerKeys      = []string{"name", "url", "balancer", "domain", "zone", "load"}
-	tcpApplicationKeys = []string{"context", "balancer", "min_workers", "health_check", "slow_start", "balancing", "locality", "rollout"}
+	tcpApplicationKeys = []string{"context", "balancer", "min_workers", "health_check", "connect_check", "slow_start", "balancing", "locality", "rollout"}
 )
 
 // IsTCP reports whether the worker receives connections instead of requests.
@@ -46,6 +46,9 @@ func (l *loader) checkTCPWorker(item string, w *Worker) {
 func (l *loader) checkTCPApplication(item string, a *Application) {
 	balancer, isTCP := fsm.Path(strings.TrimSuffix(a.Context, "/")).TCPBalancer()
 	if !isTCP {
+		if a.ConnectCheck {
+			l.addError(item+".connect_check", "applies only to TCP workers", "remove it: upstream.health checks all other workers")
+		}
 		return
 	}
 	if !isBalancer(balancer) {
@@ -56,10 +59,28 @@ func (l *loader) checkTCPApplication(item string, a *Application) {
 	l.refuseHTTPKeys(item, *a, tcpApplicationKeys, "remove it: "+a.Context+" receives connections, not requests")
 	if a.HealthCheck != nil && !a.HealthCheck.Port.Given {
 		l.addError(item+".health_check.port", "is required for TCP workers, because the check sends HTTP",
-			"set the port of their HTTP status page, or remove health_check to check only that they accept connections")
+			"set the port of their HTTP status page, or replace health_check with connect_check: true")
 	}
 	if a.Rollout != nil && a.Rollout.PreviewCookie != "" {
 		l.addError(item+".rollout.preview_cookie", onlyForHTTP, "use preview_clients")
+	}
+}
+
+// warnOfUnmatchedTCPListeners warns of a TCP listener without static workers beside static TCP workers without a
+// listener. Either alone is normal, because workers can register, and other replicas can have other listeners.
+func (l *loader) warnOfUnmatchedTCPListeners() {
+	listeners, workers := l.cfg.Traffic.Listeners, l.cfg.Shared.Workers
+	unreached := slices.IndexFunc(workers, func(w Worker) bool {
+		return w.IsTCP() && !slices.ContainsFunc(listeners, func(x TrafficListener) bool { return x.Balancer == w.Balancer })
+	})
+	if unreached < 0 {
+		return
+	}
+	for i, x := range listeners {
+		if x.IsTCP() && !slices.ContainsFunc(workers, func(w Worker) bool { return w.IsTCP() && w.Balancer == x.Balancer }) {
+			l.warn(indexPath("traffic.listeners", i)+".balancer",
+				"no TCP worker in shared.workers has this balancer, and no listener has "+workers[unreached].Balancer+"; check the spelling of both")
+		}
 	}
 }
 

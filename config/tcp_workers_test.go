@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -9,7 +10,9 @@ func TestTCPApplicationRefusesTheSettingsOfHTTP(t *testing.T) {
 	for keys, want := range map[string]string{
 		"context: /tcp:db, balancer: db, min_workers: 2, slow_start: 1m, balancing: least_requests, locality: off": "",
 		"context: /tcp:db, health_check: {path: /primary, port: 8008}, rollout: {steps: [100]}":                    "",
+		"context: /tcp:db, connect_check: true, balancing: client_hash":                                            "",
 
+		"context: /shop, connect_check: true":                "applies only to TCP workers",
 		"context: /tcp:db, health_check: {path: /primary}":   "port: auto: is required for TCP workers",
 		"context: /tcp:db, hosts: [db.example]":              "applies only to HTTP",
 		"context: /tcp:db, session_timeout: 5m":              "session_timeout: 5m: applies only to HTTP",
@@ -61,6 +64,23 @@ func TestRulesDoNotMatchThePortOfATCPListener(t *testing.T) {
 	for port, want := range map[int]int{8080: 0, 5432: 1} {
 		if got := c.Unmet([]Rule{{Ports: []int{port}, Action: "reject"}}); len(got) != want {
 			t.Errorf("port %d: got %q", port, got)
+		}
+	}
+}
+
+func TestMisspelledBalancerOfATCPListenerGetsAWarning(t *testing.T) {
+	for _, c := range []struct {
+		listeners []string
+		isWarned  bool
+	}{{[]string{"bd"}, true}, {[]string{"db"}, false}, {[]string{"db", "registered"}, false}, {nil, false}} {
+		set := []string{"shared.workers[0].name=db1", "shared.workers[0].url=tcp://10.0.0.5:5432", "shared.workers[0].balancer=db"}
+		for i, balancer := range c.listeners {
+			listener := indexPath("traffic.listeners", i)
+			set = append(set, fmt.Sprint(listener, ".address=127.0.0.1:", 5432+i), listener+".balancer="+balancer)
+		}
+		got := strings.Join(mustLoad(t, Source{Set: set}).Warnings, "\n")
+		if strings.Contains(got, "no listener has db; check the spelling") != c.isWarned {
+			t.Errorf("listeners for %q: warnings %q", c.listeners, got)
 		}
 	}
 }

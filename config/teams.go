@@ -23,7 +23,7 @@ var (
 	teamAuthKeys = []string{"type", "file", "realm", "users"}
 
 	teamApplicationKeys = []string{
-		"context", "hosts", "balancer", "min_workers", "health_check", "outlier_detection", "slow_start",
+		"context", "hosts", "balancer", "min_workers", "health_check", "connect_check", "outlier_detection", "slow_start",
 		"balancing", "locality", "session_timeout", "affinity_cookie", "affinity_cookie_domain",
 		"route_cookie", "failover", "wait_worker", "protocol", "concurrency", "rollout",
 	}

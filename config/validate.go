@@ -30,6 +30,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkApplications()
 	l.checkTeams()
 	l.checkWorkers()
+	l.warnOfUnmatchedTCPListeners()
 	l.checkZones()
 	l.checkFloatingIPs()
 	l.checkACME()

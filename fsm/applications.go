@@ -32,6 +32,8 @@ type Application struct {
 	CookieDomain     string      // Domain attribute of the affinity cookie, in lower case, or ""; requires schema version 9
 	WaitWorker       *int        // seconds; nil if the shared setting or the balancer decides; requires schema version 10
 	IgnoresLag       bool        // true if balancing is "round_robin"; requires schema version 10
+	HashesClient     bool        // true if balancing is "client_hash"; requires schema version 11
+	ConnectCheck     bool        // healthy TCP workers are checked by connecting; requires schema version 11
 }
 
 // The values of Application.Protocol.
@@ -133,6 +135,10 @@ var applicationFields = fieldTable[Application]{
 					newField("wait_worker", func(a *Application) **int { return &a.WaitWorker }, autoIntCodec, nil,
 						validator(badApplication, func(v *int) bool { return v == nil || *v >= 0 })),
 					newField("ignores_lag", func(a *Application) *bool { return &a.IgnoresLag }, boolCodec, false, nil),
+					sinceSchema(11, fieldTable[Application]{
+						newField("client_hash", func(a *Application) *bool { return &a.HashesClient }, boolCodec, false, nil),
+						newField("connect_check", func(a *Application) *bool { return &a.ConnectCheck }, boolCodec, false, nil),
+					}),
 				}),
 			}),
 		}),

@@ -103,6 +103,12 @@ func TestForwardedCommandKeepsOnlyTheRecordOfItsOperation(t *testing.T) {
 	}
 }
 
+func setApplicationCommand(a Application) Command {
+	settings := DefaultSettings()
+	settings.Applications = []Application{a}
+	return Command{Op: OpSettings, Settings: &settings}
+}
+
 func TestEachFeatureWaitsForExactlyItsSchemaVersion(t *testing.T) {
 	for _, c := range []struct {
 		since   uint16
@@ -130,6 +136,8 @@ func TestEachFeatureWaitsForExactlyItsSchemaVersion(t *testing.T) {
 		{10, Command{Op: OpRollout, Rollout: &Rollout{Unnamed: true, ByListedNames: true}}},
 		{10, Command{Op: OpDrain, marks: commandMarks{idle: 1}}},
 		{10, Command{Op: OpHold, marks: commandMarks{isByTeam: true}}},
+		{11, setApplicationCommand(Application{Context: "/", HashesClient: true})},
+		{11, setApplicationCommand(Application{Context: "/tcp:db", ConnectCheck: true})},
 	} {
 		for version := uint16(1); version <= SchemaVersion; version++ {
 			if why := raisedState(t, version).NotYet(&c.command); (why == "") != (version >= c.since) {

@@ -368,6 +368,12 @@ func (c *clientConn) setUp() bool {
 			l.logProxyHeaderError(from, err)
 			return false
 		}
+		if l.tcp != nil && h.Local && len(rest) == 0 {
+			if rest, err = c.readAfterLocalHeader(); err != nil {
+				return false
+			}
+			c.conn.SetReadDeadline(deadline)
+		}
 	}
 	c.setPeer(h, t)
 	if !c.admitClient() {

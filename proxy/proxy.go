@@ -219,6 +219,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 		now := time.Now()
 		p.stats.hour.Tick(now, now.Sub(p.started))
 		p.workers.sweepTargets(now)
+		p.sweepConnections()
 		p.displaced.sweep(now, p.Table().State())
 		p.undeployed.sweep(now, p.Table().State())
 		p.refusedHosts.sweep(now)

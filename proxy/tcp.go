@@ -81,6 +81,9 @@ func (x *exchange) serveTCP(refusal *local.Response) {
 	x.result.balancer = x.l.tcp.Balancer
 	x.p.requests.add(x)
 	if refusal == nil {
+		refusal = x.awaitFirstCheck()
+	}
+	if refusal == nil {
 		refusal = x.prepareFirstBytes()
 	}
 	if refusal != nil {
@@ -154,6 +157,7 @@ func (a *attempt) forwardConnection() *attemptError {
 	if err != nil {
 		return a.dialFailed(a.target, u, err)
 	}
+	health.Accepted()
 	x.timing.connecting = max(0, x.timing.connecting) + took
 	w := &x.trip
 	*w = roundTrip{x: x, u: u, c: c, transport: noTransport{}}
@@ -219,7 +223,7 @@ func (w *roundTrip) establishConnection() {
 func (w *roundTrip) endConnection() {
 	x := w.x
 	isReset := x.result.closedBy == "worker" && x.result.sent == 0
-	if x.result.outcome != outcome.Served && (isReset || w.tunnel.WasClosedSilently()) {
+	if x.result.outcome != outcome.Served && (isReset || w.hasTurnedAway()) {
 		x.result.status = http.StatusBadGateway
 		x.result.closedBy = "worker"
 		x.result.cause = cmp.Or(x.result.cause, errClosedSilently)
@@ -227,6 +231,18 @@ func (w *roundTrip) endConnection() {
 		w.establishConnection()
 	}
 	w.resetCutStreams()
+}
+
+// hasTurnedAway reports whether the worker has closed first, without sending or reading anything. One that has read
+// the client's data has done its work, as PostgreSQL does for a cancellation. Unread data would have caused a reset.
+func (w *roundTrip) hasTurnedAway() bool {
+	if !w.tunnel.WasClosedSilently() {
+		return false
+	}
+	forwarded := uint64(w.x.body.total)
+	acked, isKnown := w.c.Acked() // includes the SYN
+	wasTooLate := isKnown && acked <= forwarded
+	return forwarded == 0 || wasTooLate || w.c.Broken()
 }
 
 // resetCutStreams resets the ends of a connection's tunnel that have not received all data and then EOF.

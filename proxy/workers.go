@@ -48,7 +48,7 @@ func (s *workerSet) init(p *Proxy) (err error) {
 	s.hour = p.stats.hour
 	s.log = p.log
 	s.byRoute = map[fsm.JVMRoute]*target{}
-	s.applications = &apphealth.Monitor{Table: p.Table, Log: p.log, Probe: func(ctx context.Context, d *route.Deployment, check *fsm.HealthCheck) error {
+	s.applications = &apphealth.Monitor{Table: p.Table, Log: p.log, Superseded: p.sweepConnections, Probe: func(ctx context.Context, d *route.Deployment, check *fsm.HealthCheck) error {
 		return s.health.ProbeApplication(ctx, d, check, s.settings().AJP.Secret)
 	}}
 	s.health, err = health.New(p.shutdown.lifetime, health.Config{
@@ -62,6 +62,7 @@ func (s *workerSet) init(p *Proxy) (err error) {
 		PreserveHost:    s.settings().PreserveHost,
 		Carries:         isSupportedType,
 		Cluster:         p.clusterName,
+		ProxyHeader:     p.proxyHeaderForCheck,
 		Table:           p.Table,
 		Log:             p.log,
 		Now:             p.cfg.Now,
@@ -216,6 +217,9 @@ type target struct {
 	current    atomic.Pointer[upstream]
 	mu         sync.Mutex   // held while the current upstream is replaced
 	loopLogged atomic.Int64 // when a proxy loop was last logged, in Unix seconds
+
+	heldSince atomic.Pointer[time.Time] // see Proxy.sweepConnections
+	isDoubted bool                      // see Proxy.DoubtWorkers
 
 	slots      overload.Queue // one for each connection that the pool may have
 	saturation saturation

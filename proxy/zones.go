@@ -43,7 +43,7 @@ func (p *Proxy) unreachableZones(ctx context.Context, names []string) []string {
 	sampled := map[string]int{}
 	for _, n := range workers {
 		zone := n.Zone()
-		if t := p.workers.targetOf(n.Record().Route); t != nil && slices.Contains(names, zone) && sampled[zone] < zoneSampleSize {
+		if t := p.workers.targetOf(n.Record().Route); t != nil && !t.health.IsPassive() && slices.Contains(names, zone) && sampled[zone] < zoneSampleSize {
 			sampled[zone]++
 			t.health.TryConnect(func(ok bool) {
 				if ok {

@@ -12,4 +12,6 @@ type Unhealthy struct {
 	Reason     string       `json:"reason"`
 	Age        int64        `json:"age_ms"`                // how long it has been in that state
 	AllFailing bool         `json:"all_failing,omitempty"` // it fails its health check on all of its workers
+	Barred     bool         `json:"barred,omitempty"`      // a TCP worker that gets no connections, even if no worker passes
+	Standby    bool         `json:"standby,omitempty"`     // a barred worker that only waits for its promotion
 }

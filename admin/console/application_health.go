@@ -144,9 +144,11 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 		n.cause = "not live"
 	case c.Effective != enabled:
 		n.cause = strings.ToLower(c.Effective)
+	case c.Health != nil && c.Health.Standby:
+		n.cause = "on standby"
 	case c.Health != nil:
 		n.class = "bad"
-		n.lastResort = true
+		n.lastResort = !o.Has(eligibility.Barred)
 		n.allFailing = c.Health.AllFailing
 		n.cause = cmp.Or(map[string]string{"failing": "failing the health check", "outlier": "failing more often than other workers"}[c.Health.State], c.Health.State)
 	case o.Has(eligibility.DeniesAll):

@@ -31,6 +31,7 @@ const (
 	Silent
 	Unchecked
 	FailsCheck
+	Barred       // accompanies FailsCheck
 	CheckIgnored // replaces FailsCheck
 	Ejected
 	Slow
@@ -44,10 +45,10 @@ const Replicated = Down | Stopped | Disabled | Held | Drained | Withheld | LeftO
 
 // The obstacles that decide each question.
 const (
-	unserving   = Down | Stopped | Disabled | Held | Drained | Withheld | LeftOut | Unreachable | DeniesAll
+	unserving   = Down | Stopped | Disabled | Held | Drained | Withheld | LeftOut | Unreachable | DeniesAll | Barred
 	unavailable = unserving | Silent | FailsCheck | Ejected
 	unreliable  = unavailable | Unchecked
-	failed      = Down | Stopped | Unreachable | DeniesAll | FailsCheck
+	failed      = Down | Stopped | Unreachable | DeniesAll | FailsCheck | Barred
 	unproven    = failed | Disabled | Silent | Unchecked | CheckIgnored
 )
 
@@ -90,6 +91,7 @@ var definitions = []struct {
 	{Silent, "silent", "the worker accepts connections, but does not respond"},
 	{Unchecked, "unchecked", "the application has not passed its health check yet"},
 	{FailsCheck, "fails_check", "the application fails its health check"},
+	{Barred, "barred", "the TCP worker fails its health check, and is not among the last that have passed it"},
 	{CheckIgnored, "check_ignored", "the application fails its health check on all workers"},
 	{Ejected, "ejected", "the application is ejected as an outlier"},
 	{Slow, "slow", "the worker responds slowly to health checks"},

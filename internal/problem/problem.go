@@ -121,7 +121,7 @@ var kinds = []Kind{
 		"Clients of an application cannot start a session. They receive 503 if its workers are down, unreachable, draining or on hold, have stopped or disabled it, or have been lost. They receive 404 if a rule routes them to a balancer that does not have it.",
 		"Run `quorate why URL` to see the cause.", "", "troubleshooting.md#clients-get-503-or-404"},
 	{AllChecksFailing, Error, onClients,
-		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic.",
+		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic. TCP connections go only to the workers that passed it last.",
 		"Check what the workers have in common, such as a database, and whether `health_check` in `shared.applications` is correct.", "", "health-checks.md#application-health-checks"},
 	{ClientsRefused, Error, onClients,
 		"A replica is out of connections or file descriptors, and has no idle connection to close. It has turned away ten or more clients, the last one within 30 seconds.",

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/dnscache"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -40,7 +39,9 @@ func (w *Worker) Check(ctx context.Context) error {
 }
 
 // CheckResponse is like Check, but an accepted connection is not enough: the worker must respond.
+// A TCP worker must accept a connection, even if it is passive.
 func (w *Worker) CheckResponse(ctx context.Context) error {
+	w.tcp.isInDoubt.Store(true)
 	previous := w.responded.Load()
 	err := w.Check(ctx)
 	if err == nil && w.responded.Load() == previous {
@@ -189,7 +190,7 @@ func (w *Worker) SlowDial(since time.Time) {
 	now := time.Now()
 	waited := now.Sub(since)
 	isSlow := waited >= limit/3 && waited < limit
-	if !isSlow || w.node.Suspect() || w.checker.settings().Probe == "none" {
+	if !isSlow || w.node.Suspect() || w.checker.settings().Probe == "none" || w.IsPassive() {
 		return
 	}
 	if last := w.slowDialProbed.Load(); now.UnixNano()-last < int64(limit) || !w.slowDialProbed.CompareAndSwap(last, now.UnixNano()) {
@@ -198,11 +199,8 @@ func (w *Worker) SlowDial(since time.Time) {
 	w.checker.goProbe(func() {
 		ctx, cancel := context.WithTimeout(w.checker.ctx, max(limit-waited, limit/3))
 		defer cancel()
-		c, err := dnscache.System.Dial(ctx, "tcp", Address(config.Host, config.Port))
-		if err != nil {
+		if err := w.checker.connectAndClose(ctx, config); err != nil {
 			w.recordResult(err, 1)
-			return
 		}
-		c.Close()
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -49,6 +50,9 @@ type Config struct {
 	Cluster         func() string                       // returns the cluster ID for loop detection headers; "" until one is assigned
 	Log             *slog.Logger
 	Now             func() time.Time
+
+	// ProxyHeader returns what a check of a balancer's TCP workers sends on a connection, which can be nothing. It is optional.
+	ProxyHeader func(balancer string, conn net.Conn) []byte
 
 	// Table returns the current routing table.
 	Table func() *route.Table

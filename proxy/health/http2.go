@@ -62,6 +62,9 @@ func (c *Checker) exchangeSettings(ctx context.Context, to endpoint) error {
 // probeAnyProtocol is probeVirtualHost for a worker that may speak only HTTP/2, as gRPC servers do. They log each
 // HTTP/1.1 request as an error, so after three in a row, only every hundredth probe sends one.
 func (w *Worker) probeAnyProtocol(ctx context.Context, config *fsm.NodeConfig, accepted *atomic.Bool) error {
+	if config.IsTCP() {
+		return w.probeTCP(ctx, config, accepted)
+	}
 	c := w.checker
 	to := endpoint{scheme: config.Type, host: config.Host, port: config.Port, verify: w.verification()}
 	if n := w.onlyHTTP2.Add(1); n > 3 && n%100 != 0 && c.exchangeSettings(ctx, to) == nil {

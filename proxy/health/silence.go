@@ -7,7 +7,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/dnscache"
 	"github.com/quorate/quorate/internal/failure"
 	"github.com/quorate/quorate/internal/restartgate"
 )
@@ -86,9 +85,8 @@ func (w *Worker) testListenQueue() {
 	config := &w.node.Record().Config
 	ctx, cancel := context.WithTimeout(w.checker.ctx, w.checker.ConnectTimeout(config))
 	defer cancel()
-	if conn, err := dnscache.System.Dial(ctx, "tcp", Address(config.Host, config.Port)); err == nil {
+	if w.checker.connectAndClose(ctx, config) == nil {
 		w.acceptsWhileSilent.Store(true)
-		conn.Close()
 	}
 }
 

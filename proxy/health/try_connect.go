@@ -3,8 +3,6 @@ package health
 import (
 	"context"
 	"time"
-
-	"github.com/quorate/quorate/internal/dnscache"
 )
 
 // connectInterval is how long TryConnect remembers that a worker has accepted a connection.
@@ -12,8 +10,12 @@ const connectInterval = time.Second
 
 // TryConnect finds out in the background whether the worker accepts a connection within its connect
 // timeout, and passes the result to done, which must not block. A failure makes the worker suspect.
-// Concurrent callers share one connection attempt.
+// Concurrent callers share one connection attempt. For a passive worker, it reports what is known.
 func (w *Worker) TryConnect(done func(accepted bool)) {
+	if w.IsPassive() {
+		done(!w.node.Suspect())
+		return
+	}
 	w.mu.Lock()
 	recently := time.Since(w.connect.accepted) < connectInterval
 	if !recently {
@@ -39,10 +41,8 @@ func (w *Worker) connectForWaiting() {
 	config := &w.node.Record().Config
 	ctx, cancel := context.WithTimeout(w.checker.ctx, w.checker.ConnectTimeout(config))
 	defer cancel()
-	conn, err := dnscache.System.Dial(ctx, "tcp", Address(config.Host, config.Port))
-	if err == nil {
-		conn.Close()
-	} else {
+	err := w.checker.connectAndClose(ctx, config)
+	if err != nil {
 		w.recordResult(err, 1)
 	}
 	w.mu.Lock()

@@ -131,8 +131,7 @@ func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]strin
 // by its route, which is the same for all clients of a worker. Hashing the client's address and
 // cookies distinguishes clients, yet sends concurrent requests from one browser to the same worker.
 func (f *Request) clientHash() uint64 {
-	address := f.Client.As16()
-	hash := xxhash.Sum64(address[:])
+	hash := f.addressHash()
 	for _, line := range f.Cookies {
 		hash = mix(hash, xxhash.Sum64String(line))
 	}

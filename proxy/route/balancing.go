@@ -9,15 +9,20 @@ type balancingMethod uint8
 
 const (
 	methodRoundRobin balancingMethod = iota // implemented in round_robin.go
-	methodRendezvous                        // implemented in rendezvous.go
+	methodRendezvous                        // implemented in rendezvous.go and client_hash.go
 )
 
 // method returns the balancing method for the request.
 func (e *selection) method() balancingMethod {
-	if e.session.route != "" && e.table.settings.Deterministic {
+	if e.byAddress || e.hashesSession() {
 		return methodRendezvous
 	}
 	return methodRoundRobin
+}
+
+// hashesSession reports whether the request's session fails over deterministically.
+func (e *selection) hashesSession() bool {
+	return e.session.route != "" && e.table.settings.Deterministic
 }
 
 // selectFast handles the most common case without scanning all candidates: the first attempt of a
@@ -39,6 +44,7 @@ type ordering struct {
 	cursor      cursor // for methodRoundRobin
 	sessionHash uint64 // for methodRendezvous
 	weighted    bool   // for methodRendezvous
+	byAddress   bool   // for methodRendezvous
 }
 
 func (e *selection) newOrdering() ordering {
@@ -47,7 +53,9 @@ func (e *selection) newOrdering() ordering {
 	case methodRoundRobin:
 		o.cursor = e.loadCursor()
 	case methodRendezvous:
-		o.sessionHash, o.weighted = e.rendezvousKey(), e.table.weighted
+		o.sessionHash = e.rendezvousKey()
+		o.weighted = e.table.weighted || e.byAddress
+		o.byAddress = e.byAddress
 	}
 	return o
 }
@@ -55,6 +63,9 @@ func (e *selection) newOrdering() ordering {
 // score returns the score of c. The candidate with the lowest score wins.
 func (o *ordering) score(c *candidate) uint64 {
 	if o.method == methodRendezvous {
+		if o.byAddress {
+			return addressScore(o.sessionHash, c)
+		}
 		if o.weighted {
 			return weightedRendezvousScore(o.sessionHash, c)
 		}

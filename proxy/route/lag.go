@@ -104,7 +104,9 @@ func (c *Context) lags() bool {
 	return time.Now().UnixNano()-r.lastSent.Load() < maxLagAge
 }
 
-func isBalancedByLag(app *fsm.Application) bool { return !app.IgnoresLag && !app.LeastRequests }
+func isBalancedByLag(app *fsm.Application) bool {
+	return !app.IgnoresLag && !app.LeastRequests && !app.HashesClient
+}
 
 // Lags reports whether any application of the worker has the obstacle eligibility.Lagging.
 func (t *Table) Lags(n *Node) bool {

@@ -24,7 +24,7 @@ func (n *Node) Obstacles() eligibility.Obstacles {
 func (c *Context) obstacles() eligibility.Obstacles {
 	o := eligibility.Unchecked.If(c.AwaitsCheck()) | eligibility.Avoided.If(c.FailuresWhileAvoided() > 0) | eligibility.Lagging.If(c.lags())
 	if h := c.Health(); h != nil {
-		o |= eligibility.OfHealth(h.State, c.AllFailing.Load())
+		o |= eligibility.OfHealth(h.State, c.AllFailing.Load()) | eligibility.Barred.If(h.Barred)
 	}
 	return o
 }

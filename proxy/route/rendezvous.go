@@ -12,7 +12,7 @@ import (
 
 // rendezvousKey returns the hash that identifies the session.
 func (e *selection) rendezvousKey() uint64 {
-	if e.session.isOnlyRoute {
+	if e.byAddress || e.session.isOnlyRoute {
 		return e.clientHash
 	}
 	return xxhash.Sum64String(e.session.base)

@@ -160,6 +160,8 @@ func (a *assignment) want(e *selection, f *Request, explaining bool) (fsm.Versio
 	switch {
 	case !a.trial.isSplit:
 		return newVersionIf(percent == 100), "all new sessions"
+	case e.byAddress:
+		return newVersionIf(int(mix(e.clientHash, uint64(r.ID))%100) < percent), "by the hash of the client address"
 	case e.session.id != "" && !e.session.isOnlyRoute: // all replicas must agree on where such a session goes
 		return newVersionIf(int(mix(xxhash.Sum64String(e.session.base), uint64(r.ID))%100) < percent), "by the hash of the session ID"
 	case explaining:

@@ -54,7 +54,7 @@ func (t *Table) RoutelessSessions() map[fsm.Path]string {
 			}
 			app := c.Application()
 			hasAffinityCookie := w.cookie != "" || app.SessionCookie != "" || app.RouteCookie != ""
-			if !hasAffinityCookie {
+			if !hasAffinityCookie && !app.HashesClient {
 				cookies[a] = *name
 			}
 		}

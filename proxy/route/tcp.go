@@ -63,6 +63,18 @@ func (w *worker) fillTCPEntries(n *fsm.Node) {
 	}
 }
 
+// TCPContext returns the context of a TCP worker, or nil if n has none.
+func (t *Table) TCPContext(n *Node) *Context {
+	if !n.isTCP {
+		return nil
+	}
+	w, ok := t.nodes.get(n.Route)
+	if !ok || len(w.entries) == 0 {
+		return nil
+	}
+	return w.entries[0].context
+}
+
 // decideForConnection implements decide for a connection.
 func (d *Decision) decideForConnection(t *Table, f *Request, tr *trace) {
 	g, _ := t.tcpPaths.get(f.Path.Match)

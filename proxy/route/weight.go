@@ -65,7 +65,12 @@ func (n *Node) capacity() uint64 {
 // weightedRendezvousScore is like rendezvousScore, but each worker wins in proportion to its weight
 // override, which is the same on all replicas. Workers with equal weights keep their order.
 func weightedRendezvousScore(session uint64, c *candidate) uint64 {
-	uniform := float64(mix(session, c.node.routeHash)>>12|1) / (1 << 52) // greater than 0, less than 1
 	// Positive floating-point numbers have the same order as their bit patterns.
-	return math.Float64bits(-math.Log(uniform) / float64(c.node.positiveWeight()))
+	return math.Float64bits(exponentialDraw(session, c) / float64(c.node.positiveWeight()))
+}
+
+// exponentialDraw converts the rendezvous hash of a key and c to a positive, exponentially distributed number.
+func exponentialDraw(key uint64, c *candidate) float64 {
+	uniform := float64(mix(key, c.node.routeHash)>>12|1) / (1 << 52) // greater than 0, less than 1
+	return -math.Log(uniform)
 }

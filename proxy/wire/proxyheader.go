@@ -23,6 +23,7 @@ type ProxyHeader struct {
 	// socket's own addresses apply in that case.
 	Client, Server netip.AddrPort
 	TLS            bool // the sender terminated the client's TLS
+	Local          bool // the sender has connected on its own behalf, with the LOCAL command of version 2
 }
 
 // ProxyHeader reads the PROXY protocol header, version 1 or 2, with which the stream must start. It
@@ -58,7 +59,7 @@ func readProxyHeader(r io.Reader) (h ProxyHeader, rest []byte, err error) {
 	}
 	rest, _ = b.Peek(b.Buffered()) // peeking at buffered data cannot fail
 	if !unknown && !read.Command.IsProxy() {
-		return h, rest, nil
+		return ProxyHeader{Local: read.Version == 2}, rest, nil
 	}
 	if client, server, ok := read.TCPAddrs(); ok {
 		h.Client, h.Server = unmappedAddrPort(client), unmappedAddrPort(server)

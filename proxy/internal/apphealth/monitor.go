@@ -23,6 +23,7 @@ type Finding struct {
 	route.Deployment
 	*route.Health
 	AllFailing bool // the application fails its health check on all of its workers
+	IsStandby  bool // the failure is the normal state of a TCP worker that waits for its promotion
 }
 
 // A Monitor watches the deployments of a routing table. Set the exported fields before calling Run.
@@ -30,13 +31,16 @@ type Monitor struct {
 	Table func() *route.Table
 	Probe func(context.Context, *route.Deployment, *fsm.HealthCheck) error
 	Log   *slog.Logger
+	// Superseded is called when route.Health.Superseded has become true for a TCP worker. It must not block.
+	Superseded func()
 
 	findings   atomic.Pointer[[]Finding]
 	probeSlots chan struct{}
 	checks     sync.WaitGroup
 
-	mu      sync.Mutex // guards members and their fields
-	members map[*route.Context]*member
+	mu         sync.Mutex // guards members and their fields
+	members    map[*route.Context]*member
+	tcpMembers map[fsm.Path][]*member // as of the last tick
 }
 
 // A member is a deployment that has a health check or recent traffic.
@@ -81,11 +85,18 @@ func (m *Monitor) tick(ctx context.Context, now time.Time) {
 		m.observe(ctx, d, now)
 	}
 	troubled := map[fsm.Path]bool{}
+	m.tcpMembers = map[fsm.Path][]*member{}
 	for _, x := range m.members {
 		if x.seen != now {
 			m.remove(x)
-		} else if x.tracker.NeedsEvaluation() || x.Context.Health() != nil {
-			troubled[x.Context.Path] = true
+			continue
+		}
+		path := x.Context.Path
+		if x.tracker.NeedsEvaluation() || x.Context.Health() != nil {
+			troubled[path] = true
+		}
+		if path.IsTCP() {
+			m.tcpMembers[path] = append(m.tcpMembers[path], x)
 		}
 	}
 	var members []*member
@@ -103,7 +114,7 @@ func (m *Monitor) tick(ctx context.Context, now time.Time) {
 	var findings []Finding
 	for _, x := range members {
 		if h := m.publish(x, now); h != nil {
-			findings = append(findings, Finding{x.Deployment, h, x.Context.AllFailing.Load()})
+			findings = append(findings, Finding{x.Deployment, h, x.Context.AllFailing.Load(), x.isStandby()})
 		}
 	}
 	m.findings.Store(&findings)
@@ -128,6 +139,8 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 		x = new(member)
 		if h := d.Context.Health(); h != nil { // see remove
 			x.check = healthCheck{probed: true, failure: h.Reason}
+			x.check.hasPassed = !h.Barred
+			x.check.isSuperseded = h.Superseded
 		}
 		m.members[d.Context] = x
 	}
@@ -205,7 +218,7 @@ func evaluate(peers []*member, now time.Time) {
 		}
 	}
 	for _, x := range peers {
-		x.Context.AllFailing.Store(available == 0 && x.Enabled && x.check.failure != "")
+		x.Context.AllFailing.Store(available == 0 && x.Enabled && x.check.failure != "" && !x.isBarred())
 	}
 	maxEjected := 0
 	if peers[0].Context.Application().OutlierDetection {
@@ -219,7 +232,7 @@ func (m *Monitor) publish(x *member, now time.Time) *route.Health {
 	var h *route.Health
 	switch t := &x.tracker; {
 	case x.check.failure != "":
-		h = &route.Health{State: route.HealthFailing, Reason: x.check.failure, Since: now}
+		h = &route.Health{State: route.HealthFailing, Reason: x.check.failure, Since: now, Barred: x.isBarred(), Superseded: x.check.isSuperseded}
 	case t.Ejected():
 		h = &route.Health{State: route.HealthEjected, Reason: t.Reason(), Since: now, Experiment: t.Experiment()}
 	case t.Outlier():

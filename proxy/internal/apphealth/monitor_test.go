@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -40,7 +41,7 @@ func run(t *testing.T, workers int, shop fsm.Application, test func(*rig)) {
 			r.probes.Add(1)
 			if _, fails := r.failing.Load(d.Node.Route); fails {
 				r.failed.Add(1)
-				return errors.New("status 503")
+				return &route.CheckStatusError{Text: "status 503"}
 			}
 			return nil
 		}
@@ -324,6 +325,27 @@ func TestSelectionDuringAnExperimentDoesNotAllocate(t *testing.T) {
 		f := request("localhost", "/shop")
 		if n := testing.AllocsPerRun(100, func() { r.send(f); r.send(f); r.send(f) }); n != 0 {
 			t.Errorf("%v allocations", n)
+		}
+	})
+}
+
+func TestEjectionMovesTheClientsOfAHash(t *testing.T) {
+	run(t, 3, fsm.Application{HashesClient: true, OutlierDetection: true}, func(r *rig) {
+		traffic := func(seconds int) (toBroken int) {
+			for i := range 200 * seconds {
+				f := request("localhost", "/shop")
+				f.Client = netip.AddrFrom4([4]byte{10, 0, 0, byte(i)})
+				if r.send(f, "w2") == "w2" {
+					toBroken++
+				}
+				time.Sleep(5 * time.Millisecond)
+			}
+			return toBroken
+		}
+		traffic(10)
+		r.want("w2 /shop ejected")
+		if got := traffic(20); got > 12 {
+			t.Errorf("%d requests reach the ejected worker", got)
 		}
 	})
 }

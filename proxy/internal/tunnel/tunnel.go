@@ -102,12 +102,24 @@ func (t *Tunnel) Completed() (toClient, toWorker bool) {
 // WasClosedSilently reports whether the worker has ended the tunnel before the client, without sending anything.
 // The tunnel must have stopped running.
 func (t *Tunnel) WasClosedSilently() bool {
-	first := t.firstToEnd.Load()
-	return first != nil && *first == "worker" && t.toClient.moved == 0 && t.aborted.Load() != errShutdown
+	first, why := t.firstToEnd.Load(), t.aborted.Load()
+	isOwnDoing := why != nil && why.by == "quorate"
+	return first != nil && *first == "worker" && t.toClient.moved == 0 && !isOwnDoing
 }
 
 // Shutdown aborts the tunnel because the replica is stopping.
 func (t *Tunnel) Shutdown() { t.abort(errShutdown) }
+
+// Reset aborts the tunnel on quorate's behalf. It reports whether the tunnel was still open.
+func (t *Tunnel) Reset(cause error) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended || t.isAborted() {
+		return false
+	}
+	t.abort(&tunnelError{"quorate", cause})
+	return true
+}
 
 // Release must be called before the tunnel's connections are closed.
 func (t *Tunnel) Release() {
@@ -259,7 +271,7 @@ func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 		t.abort(errWorkerLost)
 	case clientTimeout > 0 && t.Client.Lost(clientTimeout):
 		t.abort(errClientLost)
-	case t.halfClosedTimeoutRuns() && t.idleTime() >= t.HalfClosedTimeout:
+	case t.halfClosedTimeoutRuns() && t.idleTime() >= t.HalfClosedTimeout && !t.awaitsReply():
 		t.abort(errHalfClosed)
 	case t.GoingAway() || t.halfClosedTimeoutRuns():
 		return true
@@ -269,6 +281,14 @@ func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 		return t.checks.Add(-1) > 0
 	}
 	return false
+}
+
+// awaitsReply reports whether the client of a half-closed TCP connection may still be waiting for its worker. Keepalive
+// probes break the connection of a client that has closed both sides.
+func (t *Tunnel) awaitsReply() bool {
+	client, isConn := t.Client.(*wire.Conn)
+	first := t.firstToEnd.Load()
+	return t.TCP && isConn && first != nil && *first == "client" && !client.Broken()
 }
 
 // advanceAge acts at the first two checks of a TCP connection, which Start has scheduled.

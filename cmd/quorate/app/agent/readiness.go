@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/grpcwire"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -35,6 +36,9 @@ func (a *agent) watchReadiness(ctx context.Context) {
 		return
 	}
 	a.setReady(true)
+	if a.Scheme == fsm.TypeTCP && a.Ready == "" {
+		return // a server can punish connections without a login, and clients' connections show whether it runs
+	}
 	a.checkContexts(ctx)
 	failures, successes := 0, 0 // numbers of consecutive results
 	for range syncutil.Every(ctx, a.CheckInterval) {

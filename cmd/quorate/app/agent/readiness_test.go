@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"testing"
 	"time"
@@ -198,6 +199,26 @@ func TestContextWithoutAPageGetsAWarning(t *testing.T) {
 			f.app.wantReceived(c.wantPages)
 			f.wantLog(`change --context" context=/missing`, c.warnedAt)
 			f.wantLog("level=WARN", c.warnedAt)
+		})
+	}
+}
+
+func TestTCPServerGetsOneConnectionFromItsAgent(t *testing.T) {
+	for scheme, isOnlyOnce := range map[string]bool{"tcp": true, "ajp": false} {
+		runCase(t, scheme, 0, func(f *fixture) {
+			f.cfg.Scheme, f.cfg.Ready = scheme, ""
+			a, connections := f.connect(), 0
+			dial := a.dialApp
+			a.dialApp = func(ctx context.Context, network, address string) (net.Conn, error) {
+				connections++
+				return dial(ctx, network, address)
+			}
+			ctx, cancel := context.WithTimeout(f.Context(), 10*f.cfg.CheckInterval)
+			defer cancel()
+			a.watchReadiness(ctx)
+			if !a.ready.Load() || (connections == 1) != isOnlyOnce {
+				f.Errorf("ready: %t, after %d connections", a.ready.Load(), connections)
+			}
 		})
 	}
 }

@@ -62,7 +62,8 @@ func answersOfTheManual(here, there eligibility.Obstacles) map[string]bool {
 func TestEverythingAgreesWithTheTableOfObstacles(t *testing.T) {
 	t.Parallel()
 	// Workers that stand in for each other are left out together, so TestReleaseNoticesAWorkerOutsideItsSite covers that.
-	if all, _ := json.Marshal(^(parseObstacles(t, obstacleNames) | eligibility.LeftOut)); string(all) != "[]" {
+	// Only TCP workers are barred, which TestStatusOfDatabasesWithRoles covers.
+	if all, _ := json.Marshal(^(parseObstacles(t, obstacleNames) | eligibility.LeftOut | eligibility.Barred)); string(all) != "[]" {
 		t.Fatalf("the test lacks %s", all)
 	}
 	m := startAvailabilityModel(t)

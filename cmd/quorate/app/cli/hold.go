@@ -237,7 +237,7 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 		return
 	}
 	if preview.TCP {
-		more = "" // open connections stay
+		more = "" // connections have no sessions
 	}
 	for _, path := range preview.Unserved {
 		fmt.Fprintf(g.stderr, "quorate: warning: %s has no other available worker: %s will fail%s\n", path, preview.NewTraffic(), more)
@@ -304,10 +304,12 @@ func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 
 func describeHoldEffect(now admin.Drain) string {
 	switch {
+	case now.Route != "" && now.TCP:
+		return "it receives no new connections, and open ones are reset after " + fsm.TCPHoldGrace.String()
 	case now.Route != "":
-		return "it receives no new " + now.Traffic()
+		return "it receives no new requests"
 	case now.TCP:
-		return "new connections are reset"
+		return "new connections are reset, and open ones after " + fsm.TCPHoldGrace.String()
 	}
 	return "clients receive 503"
 }
@@ -321,7 +323,8 @@ func holdCommand(g *globals) *cobra.Command {
 		GroupID:    groupChange,
 		Long: `In-flight requests complete. Without WORKER, the application at --context is
 held on all current and future workers and under all of its host names. Clients
-receive 503 with the maintenance page, if set.
+receive 503 with the maintenance page, if set. TCP connections are reset after
+10 seconds.
 
 Warning: users lose their sessions on a held worker, unless the application
 replicates them. Use "quorate drain" to let them finish.`,

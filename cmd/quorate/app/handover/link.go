@@ -10,7 +10,7 @@
 //	             ◄──────────────────────  Ready      it has caught up, but accepts no clients yet
 //	TakeOver     ──────────────────────►             the predecessor accepts no more
 //	InFlight     ──────────────────────►             repeated from Start until the predecessor exits
-//	             ◄──────────────────────  State, ReopenLogs, DrainAddress, Admission or Stop
+//	             ◄──────────────────────  State, ReopenLogs, DrainAddress, Admission, Closings or Stop
 //
 // The two can be different releases, so fields keep their names and meanings.
 package handover
@@ -26,6 +26,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/clientca"
+	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -37,14 +38,15 @@ type Message struct {
 	InFlight *[]route.Use `json:"in_flight,omitempty"`
 	Routes   uint64       `json:"routes,omitempty"` // with InFlight: the index of a State that it now routes with
 
-	Prepared     bool          `json:"prepared,omitempty"`
-	Ready        *Ready        `json:"ready,omitempty"`
-	Failure      string        `json:"failure,omitempty"` // instead of Prepared or Ready
-	State        *State        `json:"state,omitempty"`
-	ReopenLogs   bool          `json:"reopen_logs,omitempty"`
-	DrainAddress *DrainAddress `json:"drain_address,omitempty"`
-	Admission    *Admission    `json:"admission,omitempty"` // after TakeOver, and after each reload
-	Stop         bool          `json:"stop,omitempty"`
+	Prepared     bool            `json:"prepared,omitempty"`
+	Ready        *Ready          `json:"ready,omitempty"`
+	Failure      string          `json:"failure,omitempty"` // instead of Prepared or Ready
+	State        *State          `json:"state,omitempty"`
+	ReopenLogs   bool            `json:"reopen_logs,omitempty"`
+	DrainAddress *DrainAddress   `json:"drain_address,omitempty"`
+	Admission    *Admission      `json:"admission,omitempty"` // after TakeOver, and after each reload
+	Closings     []proxy.Closing `json:"closings,omitempty"`  // repeated while the connections are open
+	Stop         bool            `json:"stop,omitempty"`
 }
 
 // Start describes the predecessor at the time when it has given up the data directory.

@@ -132,8 +132,10 @@ func markUnhealthy(t *route.Table, p observation.Picture) (names []string) {
 		f := p.Health(fsm.JVMRoute(d.Node.Route), d.Aliases(), d.Context.Path)
 		switch name := f.Context + " on " + f.Route; {
 		case f.IsUnanimous():
-			d.Context.SetHealth(&route.Health{State: strings.ToLower(f.Op), Reason: f.Detail, Since: f.Time})
-			d.Context.AllFailing.Store(ignored.include(d.Aliases(), d.Context.Path))
+			state, isIgnored := strings.ToLower(f.Op), ignored.include(d.Aliases(), d.Context.Path)
+			isBarred := d.Context.Path.IsTCP() && state == route.HealthFailing && !isIgnored
+			d.Context.SetHealth(&route.Health{State: state, Reason: f.Detail, Since: f.Time, Barred: isBarred})
+			d.Context.AllFailing.Store(isIgnored)
 			names = append(names, name)
 		case len(f.SeenBy) > 0:
 			names = append(names, name+" ("+f.Witnesses()+")")

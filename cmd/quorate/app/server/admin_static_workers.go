@@ -126,6 +126,7 @@ func checkNotListener(w config.Worker, members []raftnode.Member) error {
 func (o operator) probeWorker(ctx context.Context, r fsm.JVMRoute) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
+	o.proxy.Verify(ctx, r)
 	_ = o.proxy.Check(ctx, r) // ignore the error; Reachable reports the result below
 	if ok, err := o.proxy.Reachable(r); !ok && err != nil {
 		return o.name + " cannot reach it: " + health.Cause(err)

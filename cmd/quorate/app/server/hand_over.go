@@ -238,6 +238,9 @@ func (s *Server) obey(link *handover.Link, m handover.Message) {
 		_ = s.reloader.reopenLogs() // it logs a failure
 	case m.DrainAddress != nil:
 		s.drainAddress(*m.DrainAddress)
+	case len(m.Closings) > 0:
+		s.takeover.send(m)
+		s.proxy.CloseConnections(m.Closings)
 	case m.Admission != nil:
 		s.takeover.send(m)
 		s.followAdmission(m.Admission)

@@ -23,6 +23,9 @@ func (g healthGauges) Collect(ch chan<- prometheus.Metric) {
 	series := map[[4]string]bool{} // several virtual hosts of a worker can have the same identity
 	findings := g.proxy.HealthFindings()
 	for _, f := range findings[:min(len(findings), maxReportedUnhealthy)] {
+		if f.IsStandby {
+			continue
+		}
 		id := f.Context.ID()
 		labels := [4]string{f.Node.Route, string(id.Path), f.State, id.Host}
 		for i, value := range labels {

@@ -106,7 +106,7 @@ func unhealthyContexts(p *proxy.Proxy) (list []raftnode.Unhealthy) {
 	findings := p.HealthFindings()
 	for _, f := range findings[:min(len(findings), maxReportedUnhealthy)] {
 		list = append(list, raftnode.Unhealthy{Route: fsm.JVMRoute(f.Node.Route), VHost: f.VHost, Context: f.Context.Path, Alias: observation.FirstAlias(f.Aliases()),
-			State: f.State, Reason: f.Reason, Age: time.Since(f.Since).Milliseconds(), AllFailing: f.AllFailing})
+			State: f.State, Reason: f.Reason, Age: time.Since(f.Since).Milliseconds(), AllFailing: f.AllFailing, Barred: f.Barred, Standby: f.IsStandby})
 	}
 	return list
 }

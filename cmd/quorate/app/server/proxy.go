@@ -41,6 +41,7 @@ func (s *Server) openTraffic() error {
 		Paused:            s.takeover.Predecessor != nil,
 		LastReplica:       s.isLastReplica,
 		ControlPorts:      sync.OnceValue(s.controlPorts),
+		OnClosing:         func(list []proxy.Closing) { s.takeover.send(handover.Message{Closings: list}) },
 		Learning:          func() bool { return !s.hasState.Load() || s.mcmp.LacksRegistrations() },
 		Tuning:            localconfig.ProxyTuning(t, s.log),
 		WindowBudget:      windowBudget,

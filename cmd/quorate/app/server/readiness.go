@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode"
@@ -79,6 +80,9 @@ func (s *Server) watchReadiness(ctx context.Context) error {
 	for reaches := time.Now(); syncutil.Sleep(ctx, time.Second) == nil; {
 		peers, unreachable := s.replica.Peers(), s.proxy.Unreachable()
 		s.compareReach(unreachable)
+		s.proxy.DoubtWorkers(func(r fsm.JVMRoute) bool {
+			return slices.ContainsFunc(peers, func(m raftnode.Member) bool { return m.Reachable && m.Report.IsUnreachable(r) })
+		})
 		s.setBehind(s.replica.Lags() && peerHasNewerState(s.replica.State().Index, peers))
 		isWitness := len(s.cfg.Traffic.Listeners) == 0
 		if isWitness || len(unreachable) == 0 || !isCutOff(len(unreachable), len(s.proxy.Table().Nodes()), peers) {

@@ -65,11 +65,13 @@ func (w workerView) impact(before, after *fsm.State) []string {
 
 // unservedWithout implements the preview of a drain.
 func (w workerView) unservedWithout(worker, path, alias string, others ...string) []string {
+	w.proxy.VerifySubstitutes(fsm.JVMRoute(worker))
 	return w.view().UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
 }
 
 // checkKeep implements admin.Config.CheckKeep.
 func (w workerView) checkKeep(c *fsm.Command, keep int, others []string) string {
+	w.proxy.VerifySubstitutes(c.Route)
 	return w.view().CheckKeep(c, keep, others)
 }
 

@@ -19,6 +19,8 @@ func applicationInLog(a config.Application) fsm.Application {
 		SlowStart:        a.SlowStart.Milliseconds(),
 		LeastRequests:    a.Balancing == "least_requests",
 		IgnoresLag:       a.Balancing == "round_robin",
+		HashesClient:     a.Balancing == "client_hash",
+		ConnectCheck:     a.ConnectCheck,
 		IgnoresZones:     a.Locality == "off",
 		SessionTimeout:   a.SessionTimeout.Milliseconds(),
 		SessionCookie:    a.AffinityCookie,
@@ -59,6 +61,7 @@ func applicationInFile(a fsm.Application) config.Application {
 		MinWorkers:       a.MinWorkers,
 		OutlierDetection: a.OutlierDetection,
 		SlowStart:        time.Duration(a.SlowStart) * time.Millisecond,
+		ConnectCheck:     a.ConnectCheck,
 		Balancing:        "auto",
 		Locality:         "auto",
 		Protocol:         cmp.Or(a.Protocol, "auto"),
@@ -78,6 +81,9 @@ func applicationInFile(a fsm.Application) config.Application {
 	}
 	if a.LeastRequests {
 		file.Balancing = "least_requests"
+	}
+	if a.HashesClient {
+		file.Balancing = "client_hash"
 	}
 	if h := a.HealthCheck; h.IsEnabled() {
 		file.HealthCheck = &config.HealthCheck{

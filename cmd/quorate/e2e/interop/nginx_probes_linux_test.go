@@ -314,19 +314,8 @@ var nginxProbes = map[string][]nginxProbe{
 		{do: besideBusyWorker, both: proxyFacts{"to the busy worker": "0", "distinct": "1"}},
 	},
 	"ip_hash, hash, sticky": {
-		{
-			do:      returningCookie,
-			both:    proxyFacts{"stays": "true"},
-			nginx:   proxyFacts{"cookie": ""},
-			quorate: proxyFacts{"cookie": "ROUTEID"},
-			stated:  "It sets a cookie",
-		},
-		{
-			do:      repeating(4, "worker", requesting("GET /")),
-			nginx:   proxyFacts{"distinct": "1"},
-			quorate: proxyFacts{"distinct": "2"},
-			stated:  "a client that ignores cookies changes workers",
-		},
+		{do: returningCookie, both: proxyFacts{"stays": "true", "cookie": ""}},
+		{do: repeating(4, "worker", requesting("GET /")), both: proxyFacts{"distinct": "1"}},
 	},
 	"proxy_next_upstream": {
 		{

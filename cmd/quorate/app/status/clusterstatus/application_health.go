@@ -26,6 +26,8 @@ type mergedHealth struct {
 	admin.ContextHealth
 	alias     string
 	obstacles across
+	barredOn  int // the number of replicas on which a TCP worker is barred
+	standbyOn int // the number of replicas on which it is a standby
 }
 
 // healthSeverity orders the states from least to most severe.
@@ -60,10 +62,24 @@ func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 			if len(h.Replicas) >= len(serving) {
 				h.obstacles.addToAll(eligibility.OfHealth(h.State, h.AllFailing))
 			}
+			h.addRole(&u, len(serving))
 			h.Available = h.obstacles.all == 0
 		}
 	}
 	return merged
+}
+
+// addRole adds what one of the serving replicas reports about the role of a TCP worker.
+func (h *mergedHealth) addRole(u *raftnode.Unhealthy, serving int) {
+	if u.Barred {
+		h.barredOn++
+		h.obstacles.some |= eligibility.Barred
+	}
+	if u.Standby {
+		h.standbyOn++
+	}
+	h.obstacles.addToAll(eligibility.Barred.If(h.barredOn >= serving))
+	h.Standby = h.standbyOn == len(h.Replicas)
 }
 
 // annotate returns the contexts of n with their health. It does not modify the list, which is in the

@@ -57,7 +57,7 @@ type unservedApp struct {
 }
 
 // unserved lists the applications that no replica serves, and then those that only some replicas
-// serve. Health checks do not matter, because an unhealthy worker is used if there is no other.
+// serve. Health checks matter only for TCP, because any other unhealthy worker is used as a last resort.
 func (a availability) unserved() (list []unservedApp) {
 	replicas := map[string]bool{"": true}
 	// Table.Unserved asks only about contexts that are in service. What keeps those from serving concerns
@@ -182,6 +182,8 @@ func (s *workerStatus) stateOf(d route.Deployment) (string, time.Time) {
 		return "has it " + strings.ToLower(c.Status.String()), s.since
 	case s.status == route.StatusSuspect:
 		return statusUnreachable, s.since
+	case o.Has(eligibility.Barred):
+		return "fails its health check", s.since
 	case o.Has(eligibility.DeniesAll):
 		return "denies all requests", s.since
 	case c.NotLive != fsm.HoldNone:

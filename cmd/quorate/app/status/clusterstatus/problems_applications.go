@@ -36,7 +36,7 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 		}) {
 			h := contexts[key]
 			name := appid.ID{Host: mainHostOf(a.State, w.node, key.vhost), Path: key.path}
-			if isHeldUnderAllNames(a.State, name) {
+			if h.Standby || isHeldUnderAllNames(a.State, name) {
 				continue
 			}
 			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: cmp.Or(name.Host, h.alias), Host: name.Host, Worker: string(w.node.Route),
@@ -52,6 +52,9 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 				all.Code = problem.AllChecksFailing
 				all.Summary = fmt.Sprintf("%s fails its health check on all workers", name)
 				all.Detail = all.Summary + " that accept new sessions in the balancer " + app.balancer + ", so the check is ignored and traffic continues"
+				if key.path.IsTCP() {
+					all.Detail = all.Summary + ", so each replica sends new connections only to the workers that it last saw pass"
+				}
 				list = slices.Insert(list, 0, all)
 			}
 			list = append(list, p)

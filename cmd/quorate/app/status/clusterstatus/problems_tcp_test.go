@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -50,5 +51,35 @@ func TestTCPWorkersCannotMoveToAnotherBalancer(t *testing.T) {
 	roll := fsm.Roll{Path: "/tcp:db", Balancer: "db", ToBalancer: "other", Workers: []fsm.RollWorker{{Route: "t1"}}}
 	if why := CheckMove(s, &roll); !strings.Contains(why, "their listeners name the balancer") {
 		t.Errorf("got %q", why)
+	}
+}
+
+func TestStatusOfDatabasesWithRoles(t *testing.T) {
+	failing := func(worker fsm.JVMRoute) raftnode.Unhealthy {
+		return raftnode.Unhealthy{Route: worker, VHost: 1, Context: "/tcp:db", State: route.HealthFailing, Barred: true}
+	}
+	standby := func(worker fsm.JVMRoute) raftnode.Unhealthy {
+		u := failing(worker)
+		u.Standby = true
+		return u
+	}
+	last := failing("t1")
+	last.Barred, last.AllFailing = false, true
+	for name, c := range map[string]struct {
+		reports []raftnode.Unhealthy
+		want    []string
+	}{
+		"a standby":      {[]raftnode.Unhealthy{standby("t2")}, nil},
+		"a dead standby": {[]raftnode.Unhealthy{failing("t2")}, []string{problem.HealthCheckFailing}},
+		"none passes":    {[]raftnode.Unhealthy{last, standby("t2")}, []string{problem.AllChecksFailing, problem.HealthCheckFailing}},
+		"none ever has":  {[]raftnode.Unhealthy{standby("t1"), standby("t2")}, []string{problem.NoUsableWorker}},
+	} {
+		in := problemCase{"", shop.tcpWorker("t1", "db").tcpWorker("t2", "db"), listenForTCP("db")}.input(t)
+		for _, u := range c.reports {
+			reportEverywhere(in, u)
+		}
+		if s := Build(in); !slices.Equal(codesOf(s.Problems), c.want) {
+			t.Errorf("%s: got %+v, want %q", name, s.Problems, c.want)
+		}
 	}
 }
