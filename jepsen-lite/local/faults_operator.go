@@ -29,6 +29,8 @@ var operatorFaults = []Fault{
 	{Name: "change-alias", Text: "two workers add a host name in turn, and remove it again, while leaders are killed", inject: (*localRunner).changeAlias, unsupported: requireOneVersion},
 	{Name: "lose-balancer", Text: "a site's worker starts without its balancer, and `serve_without_site` is set and unset, while leaders are killed",
 		inject: (*localRunner).loseBalancer, unsupported: requireFeature(feature.DeclaredSites)},
+	{Name: "switch-primary", Text: "no database passes its health check for a while, and then the other one does",
+		inject: (*localRunner).switchPrimary, unsupported: requireFeature(feature.Databases)},
 }
 
 func (l *localRunner) reloadChanged(ctx context.Context) (string, error) {

@@ -61,6 +61,7 @@ func (l *localRunner) setUpOperator(ctx context.Context) error {
 	for _, w := range l.tcpWorkers {
 		l.operator.addresses[w.Name] = w.Address
 	}
+	l.databases.addAddresses(l.operator.addresses)
 	rng := rand.New(rand.NewPCG(l.Seed, 2001))
 	l.operator.settings = l.features.Settings(rng, l.Workers, l.operator.addresses)
 	return l.insist(ctx, rng, settingsOrder(l.operator.settings))

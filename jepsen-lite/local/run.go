@@ -76,6 +76,7 @@ type localRunner struct {
 	others  []*worker // the remaining workers, except for the deployers
 
 	tcpWorkers []*localcluster.TCPWorker
+	databases  databases
 
 	dropping        atomic.Pointer[postDropper] // nil if no worker drops POST requests
 	deployerServers []*deployerServer           // the deployers' web servers
@@ -130,7 +131,7 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 	}
 	// Disable the per-source MCMP rate limit. All workers share one source address, and together
 	// they would exceed the limit.
-	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, TCP: l.tcpBalancers(), Network: l.network, Set: append(set,
+	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, TCP: l.tcpListeners(), Network: l.network, Set: append(set,
 		"mcmp.rate.per_source=0",
 		"cluster.snapshot_threshold=100", "cluster.trailing_logs=5000", // snapshot often, so that replicas restart from snapshots
 	)})
@@ -235,6 +236,7 @@ func (l *localRunner) killWorkers() {
 	for _, w := range l.tcpWorkers {
 		w.Kill()
 	}
+	l.databases.stop()
 }
 
 // startWorkload starts the deployers, the clients, the operator and the observer.

@@ -37,6 +37,7 @@ const (
 	Waiting             = "waiting"
 	Responses           = "responses"
 	TCP                 = "tcp"
+	Databases           = "databases"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -134,11 +135,12 @@ var All = []Feature{
 	}},
 	{Name: Responses, Text: "rules send a fixed response, put captures into headers and leave requests out of the access log", configure: addResponses},
 	{Name: TCP, Text: "TCP listeners forward connections to balancers that also have HTTP workers or declared sites", configure: addTCPWorkers},
+	{Name: Databases, Text: "a TCP listener follows the one of two workers that passes a health check", configure: addDatabases},
 }
 
 // HasChecks reports whether any application has a health check.
 func (s Set) HasChecks() bool {
-	return s.Has(HealthChecks) || s.Has(CheckHeaders) || s.Has(HTTP2Workers)
+	return s.Has(HealthChecks) || s.Has(CheckHeaders) || s.Has(HTTP2Workers) || s.Has(Databases)
 }
 
 // enabled returns the features in s.

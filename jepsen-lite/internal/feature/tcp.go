@@ -2,6 +2,7 @@ package feature
 
 import (
 	"fmt"
+	"net"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -22,4 +23,20 @@ func addTCPWorkers(s *Settings) {
 		}
 		s.application(string(fsm.TCPPath(balancer)), "balancing: %s", s.oneOf("auto", "least_requests"))
 	}
+}
+
+// DatabaseBalancer is the balancer of the feature Databases.
+const DatabaseBalancer = "db"
+
+// RoleCheck is the name under which Set.Settings expects the address of the databases' health check.
+const RoleCheck = "role-check"
+
+func addDatabases(s *Settings) {
+	for _, name := range TCPWorkersOf(DatabaseBalancer) {
+		s.workers = append(s.workers, fmt.Sprintf(`name: %s, url: "tcp://%s", balancer: %s`, name, s.addressOf(name), DatabaseBalancer))
+	}
+	_, port, _ := net.SplitHostPort(s.addressOf(RoleCheck))
+	s.application(string(fsm.TCPPath(DatabaseBalancer)),
+		"min_workers: 1, balancing: %s, connect_check: %s, health_check: {path: /primary, port: %s, interval: 500ms, timeout: 4s, rise: 1, fall: 1}",
+		s.oneOf("client_hash", "client_hash", "auto"), s.oneOf("true", "false"), port)
 }
