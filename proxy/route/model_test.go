@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/forwarded"
+	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -264,6 +266,27 @@ func (s modelSetUp) mustServe(q modelRequest) bool {
 	return isRunning && !mayBeDenied && q.sentPath == q.path
 }
 
+// findOrigin returns the origin of q behind a trusted front end, which writes the forwarding header that the client
+// has not forged, and passes on the other.
+func (q modelRequest) findOrigin() (origin forwarded.Origin) {
+	const office, outside = "10.0.0.1", "192.0.2.1"
+	clients := map[string]string{"X-Forwarded-For": outside, "Forwarded": outside}
+	for header := range clients {
+		if q.isInOffice || header == q.forgedHeader {
+			clients[header] = office
+		}
+	}
+	head := fmt.Appendf(nil, "GET / HTTP/1.1\r\nHost: %s\r\nX-Forwarded-For: %s\r\nForwarded: for=%s\r\n\r\n",
+		q.sentHost, clients["X-Forwarded-For"], clients["Forwarded"])
+	var request http1.Request
+	if _, err := request.Parse(head, http1.Limits{}); err != nil {
+		panic(err)
+	}
+	frontEnd := forwarded.Peer{Addr: netip.MustParseAddr("127.0.0.1"), Address: "127.0.0.1", Trusted: true}
+	origin.Find(&request, head, &frontEnd, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")})
+	return origin
+}
+
 // send returns the route of the worker that receives q, or "", and the response headers that the rules set.
 func (q modelRequest) send(table *Table) (worker string, headers http.Header) {
 	var cookies []string
@@ -274,17 +297,8 @@ func (q modelRequest) send(table *Table) (worker string, headers http.Header) {
 		cookies = append(cookies, "beta=1")
 	}
 	f := NewFacts(q.sentHost, Path{}, cookies)
-	office, outside := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("192.0.2.1")
-	switch {
-	case q.isInOffice:
-		f.Client = office
-	case q.forgedHeader == "X-Forwarded-For":
-		f.Client, f.OtherClient = office, &outside
-	case q.forgedHeader == "Forwarded":
-		f.Client, f.OtherClient = outside, &office
-	default:
-		f.Client = outside
-	}
+	origin := q.findOrigin()
+	f.Client, f.OtherClient = origin.Addr, origin.OtherAddr
 	var m Matched
 	if _, why := table.ParseTarget(&f, &m, q.sentPath, PathOptions{}, nil); why != None {
 		return "", nil
