@@ -126,8 +126,8 @@ func TestProxyHeaderReportsServerAddressAndTLS(t *testing.T) {
 		v2(0x21, 0x11, v4, slices.Concat(tlv(300), ssl(7))):   secure,
 		v2(0x21, 0x11, v4, slices.Concat(ssl(1), tlv(9)[:5])): at, // the last TLV is truncated
 		v2(0x21, 0x11, v4, []byte{0x20, 0, 0}):                at,
-		v2(0x20, 0x11, v4, ssl(1)):                            {},
-		v2(0x20, 0, nil, ssl(1)):                              {},
+		v2(0x20, 0x11, v4, ssl(1)):                            {Local: true},
+		v2(0x20, 0, nil, ssl(1)):                              {Local: true},
 		v2(0x21, 0, nil, ssl(1)):                              {TLS: true},
 		v2(0x21, 0x31, make([]byte, 216), ssl(1)):             {TLS: true},
 	} {

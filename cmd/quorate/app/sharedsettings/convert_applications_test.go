@@ -56,7 +56,7 @@ func TestInvalidApplications(t *testing.T) {
 		"{context: /a, hosts: []}":                                  "must not be empty",
 		"{context: /a}, {context: /a/}":                             "is already configured by shared.applications[0]",
 		"{context: /a, hosts: [x, y]}, {context: /a, hosts: [Y]}":   "is already configured by shared.applications[0]",
-		"{context: /a, balancing: random}":                          "must be auto, round_robin or least_requests",
+		"{context: /a, balancing: random}":                          "must be auto, round_robin, least_requests or client_hash",
 		"{context: /a, health_check: {port: 9000}}":                 "health_check.path",
 		"{context: /a, health_check: {path: /a, interval: 0s}}":     "must be at least 100ms",
 		"{context: /a, health_check: {path: /a, expect: []}}":       "must not be empty",
