@@ -104,15 +104,12 @@ func TestCheckTCPMosquitto(t *testing.T) {
 
 // startPostgreSQL returns the address of a new server, which refuses to run as root.
 func startPostgreSQL(t *testing.T) string {
-	programs, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
-	if len(programs) == 0 {
-		t.Fatal("PostgreSQL is not installed; run .ci/install check")
-	}
+	programs := postgreSQLPrograms(t)
 	dir, err := os.MkdirTemp("", "quorate-postgresql-")
 	appserver.Must(t, err, os.Chmod(dir, 0o777))
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	unprivileged := func(program string, args ...string) []string {
-		return append([]string{"--reuid=nobody", "--regid=nogroup", "--clear-groups", filepath.Join(programs[0], program), "-D", dir + "/data"}, args...)
+		return append(asNobody(filepath.Join(programs, program), "-D", dir+"/data"), args...)
 	}
 	outputOf(t, "", "setpriv", unprivileged("initdb", "--username=app", "--auth=trust", "--no-sync")...)
 	port := appserver.FreePort(t)
