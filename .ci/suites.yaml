@@ -63,7 +63,7 @@ changes:
     paths: [docs, '*.md']
     suites: [test-docs]
   - subject: Guides that real servers follow
-    paths: [docs/sites.md, docs/getting-started-tomcat.md, docs/nginx.md, docs/static-files.md, docs/authentication.md, docs/recipes.md]
+    paths: [docs/sites.md, docs/getting-started-tomcat.md, docs/nginx.md, docs/static-files.md, docs/authentication.md, docs/recipes.md, docs/tcp.md]
     suites: [check-interop]
   - subject: The page that leads to production
     paths: [docs/production.md]

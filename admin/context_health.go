@@ -27,10 +27,12 @@ type ContextHealth struct {
 
 // Phrase returns the state as a phrase that can follow the application's path.
 func (h *ContextHealth) Phrase() string {
-	switch h.State {
-	case "failing":
+	switch {
+	case h.Standby:
+		return "is on standby"
+	case h.State == "failing":
 		return "fails its health check"
-	case "outlier":
+	case h.State == "outlier":
 		return "is an outlier"
 	}
 	return "is " + h.State

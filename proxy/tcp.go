@@ -158,6 +158,7 @@ func (a *attempt) forwardConnection() *attemptError {
 		return a.dialFailed(a.target, u, err)
 	}
 	health.Accepted()
+	a.decision.Context.NoteConnection()
 	x.timing.connecting = max(0, x.timing.connecting) + took
 	w := &x.trip
 	*w = roundTrip{x: x, u: u, c: c, transport: noTransport{}}

@@ -70,10 +70,8 @@ func TestHealthyTCPWorkerGetsOnlyTheConnectionsThatSomeoneAsksFor(t *testing.T) 
 		r.DoubtWorkers(func(fsm.JVMRoute) bool { return true })
 		wantCount("a peer's report", 2)
 	}
-	for range 3 {
-		r.VerifySubstitutes("w2")
-		wantCount("a command about another worker", 3)
-	}
+	r.VerifySubstitutes("w2")
+	wantCount("a command about another worker", 3)
 	r.Responds(t.Context(), "w1")
 	wantCount("a command about the worker", 4)
 }
@@ -154,6 +152,24 @@ func TestTCPConnectionsFollowTheWorkerThatPassesItsCheck(t *testing.T) {
 	}
 	wantLogged(t, r.access, `"status":200`, `"closed_by":"quorate"`, "another passes it")
 	testenv.Eventually(t, "the closing is passed on", func() bool { return closings.Load() != nil && (*closings.Load())[0].Worker == "w1" })
+}
+
+func TestNewHealthCheckThatFailsEverywhereLeavesTheWorkersThatHaveServed(t *testing.T) {
+	r := startTCP(t, nil)
+	r.addWorker("w1", greetAs("w1"))
+	open, _ := r.connect()
+	r.addWorker("w2", greetAs("w2"))
+	notFound := httptest.NewServer(http.NotFoundHandler())
+	defer notFound.Close()
+	check := fsm.HealthCheck{Path: "/typo", Port: notFound.Listener.Addr().(*net.TCPAddr).Port, Interval: 20, Timeout: 20_000, Rise: 1, Fall: 1}
+	r.setApplicationList(fsm.Application{Context: "/tcp:db", HealthCheck: check})
+	testenv.Eventually(t, "both fail", func() bool { return len(r.HealthFindings()) == 2 })
+	for range 4 {
+		if _, worker := r.connect(); worker != "w1" {
+			t.Errorf("a connection reaches %s", worker)
+		}
+	}
+	open.wantEcho("still open")
 }
 
 func TestOnlyAHoldResetsTCPConnectionsAfterItsGracePeriod(t *testing.T) {

@@ -137,7 +137,7 @@ func (r *workerRow) Class() string { return [...]string{"bad", "some", "good"}[r
 func (r *workerRow) Unhealthy() (list []*admin.Context) {
 	const limit = 3
 	for i := range r.Contexts {
-		if c := &r.Contexts[i]; c.Health != nil && len(list) < limit {
+		if c := &r.Contexts[i]; c.Health != nil && !c.Health.Standby && len(list) < limit {
 			list = append(list, c)
 		}
 	}

@@ -13,13 +13,16 @@ import (
 // a TCP worker therefore pass without connecting, unless its application has connect_check or the worker is in doubt. A
 // doubt lasts until the worker accepts one connection.
 
-// minVerificationInterval limits the connections that commands cause, because they can ask in a loop.
-const minVerificationInterval = time.Minute
+// A script can repeat a command in a loop, so Verify connects only once per interval after a burst.
+const (
+	verificationBurst    = 10
+	verificationInterval = time.Minute
+)
 
 // tcpState is the part of a Worker that only TCP workers use.
 type tcpState struct {
-	isInDoubt atomic.Bool
-	verified  atomic.Int64 // when Verify last connected, since Checker.epoch
+	isInDoubt         atomic.Bool
+	verificationsPaid time.Time // when the whole burst is available again; guarded by Worker.mu
 }
 
 // IsPassive reports whether the worker is checked only by its clients' connections while it is healthy.
@@ -48,13 +51,23 @@ func (w *Worker) Doubt() {
 	}
 }
 
-// Verify checks a passive worker on which an operator's command relies, unless it has recently done so.
+// Verify checks a passive worker on which an operator's command relies.
 func (w *Worker) Verify(ctx context.Context) {
-	now, last := int64(time.Since(w.checker.epoch)), w.tcp.verified.Load()
-	isRecent := last != 0 && now-last < int64(minVerificationInterval)
-	if w.IsPassive() && !isRecent && w.tcp.verified.CompareAndSwap(last, now) {
+	if w.IsPassive() && w.takeVerification(time.Now()) {
 		_ = w.CheckResponse(ctx) // the result is recorded
 	}
+}
+
+// takeVerification reports whether the limit allows another connection, and then counts it.
+func (w *Worker) takeVerification(now time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	debt := max(0, w.tcp.verificationsPaid.Sub(now)) + verificationInterval
+	if debt > verificationBurst*verificationInterval {
+		return false
+	}
+	w.tcp.verificationsPaid = now.Add(debt)
+	return true
 }
 
 // probeTCP implements a probe of a TCP worker.

@@ -75,6 +75,40 @@ func (t *Table) TCPContext(n *Node) *Context {
 	return w.entries[0].context
 }
 
+// MayBeLastResort reports whether a TCP worker gets connections while no worker passes the health check. It does if it
+// has passed, or has served before there was a check, and no other worker has superseded it since.
+func (c *Context) MayBeLastResort() bool { return c.mayBeLastResort.Load() }
+
+// SetLastResort sets the result of MayBeLastResort.
+func (c *Context) SetLastResort(on bool) { c.mayBeLastResort.Store(on) }
+
+// NoteConnection records that the worker has accepted a client's connection, so that adding a health check which
+// fails everywhere does not take the application down.
+func (c *Context) NoteConnection() {
+	if !c.MayBeLastResort() && !c.Application().Check().IsEnabled() {
+		c.SetLastResort(true)
+	}
+}
+
+// LastResorts lists the TCP workers for which MayBeLastResort is true. A process reports them to its successor.
+func (t *Table) LastResorts() (routes []string) {
+	for _, n := range t.Nodes() {
+		if c := t.TCPContext(n); c != nil && c.MayBeLastResort() {
+			routes = append(routes, n.Route)
+		}
+	}
+	return routes
+}
+
+// InheritLastResorts applies the LastResorts of a replaced process.
+func (t *Table) InheritLastResorts(routes []string) {
+	for _, n := range t.Nodes() {
+		if c := t.TCPContext(n); c != nil && slices.Contains(routes, n.Route) {
+			c.SetLastResort(true)
+		}
+	}
+}
+
 // decideForConnection implements decide for a connection.
 func (d *Decision) decideForConnection(t *Table, f *Request, tr *trace) {
 	g, _ := t.tcpPaths.get(f.Path.Match)

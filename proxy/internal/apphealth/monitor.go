@@ -139,7 +139,6 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 		x = new(member)
 		if h := d.Context.Health(); h != nil { // see remove
 			x.check = healthCheck{probed: true, failure: h.Reason}
-			x.check.hasPassed = !h.Barred
 			x.check.isSuperseded = h.Superseded
 		}
 		m.members[d.Context] = x

@@ -12,7 +12,6 @@ import (
 
 // succession is what the checks of a TCP worker have shown about its role.
 type succession struct {
-	hasPassed    bool      // since it was last superseded
 	isSuperseded bool      // another worker has passed the check while this one was failing
 	lastPassed   time.Time // when a probe last passed
 	promoted     time.Time // when the check last passed after the worker had been barred
@@ -20,7 +19,7 @@ type succession struct {
 
 // isBarred reports whether x must get no connections, even if no worker passes the check.
 func (x *member) isBarred() bool {
-	return x.Context.Path.IsTCP() && x.check.failure != "" && !x.check.hasPassed
+	return x.Context.Path.IsTCP() && x.check.failure != "" && !x.Context.MayBeLastResort()
 }
 
 // recordRole updates the succession of x, whose health check has just had a result.
@@ -28,7 +27,7 @@ func (x *member) recordRole(wasBarred bool, now time.Time) {
 	if !x.check.isClear() {
 		return
 	}
-	x.check.hasPassed = true
+	x.Context.SetLastResort(true)
 	x.check.isSuperseded = false
 	x.check.lastPassed = now
 	if wasBarred {
@@ -36,13 +35,14 @@ func (x *member) recordRole(wasBarred bool, now time.Time) {
 	}
 }
 
-// yieldsTo reports whether a passing worker supersedes x, which is failing. A worker that has been promoted since x
-// last passed does so at once. Any other may soon share the failure, so the grace periods of sessions apply.
+// yieldsTo reports whether a passing worker supersedes x, which is failing. Where one worker is active at a time, one
+// that has been promoted since x last passed does so at once. Otherwise the two may share a failure, so the grace
+// periods of sessions apply.
 func (x *member) yieldsTo(other *member) bool {
 	if !other.check.probed || !other.check.isClear() || !other.Enabled || !other.Node.Usable() {
 		return false
 	}
-	isSwitchover := x.check.hasPassed && other.check.promoted.After(x.check.lastPassed)
+	isSwitchover := x.needsOneWorker() && x.Context.MayBeLastResort() && other.check.promoted.After(x.check.lastPassed)
 	return isSwitchover || x.Context.Failure.Latest().YieldsTo(other.Context.Failure.Latest())
 }
 
@@ -54,7 +54,7 @@ func (m *Monitor) supersede(path fsm.Path, now time.Time) (isChanged bool) {
 		}
 		for _, other := range m.tcpMembers[path] {
 			if x.yieldsTo(other) {
-				x.check.hasPassed = false
+				x.Context.SetLastResort(false)
 				x.check.isSuperseded = true
 				m.publish(x, now)
 				isChanged = true
@@ -68,5 +68,7 @@ func (m *Monitor) supersede(path fsm.Path, now time.Time) (isChanged bool) {
 // isStandby reports whether the failure of x is the normal state of a server that waits for its promotion: it
 // responds to the check, and the application needs only one worker.
 func (x *member) isStandby() bool {
-	return x.isBarred() && x.check.responds && x.Context.Application().MinWorkers == 1
+	return x.isBarred() && x.check.responds && x.needsOneWorker()
 }
+
+func (x *member) needsOneWorker() bool { return x.Context.Application().MinWorkers == 1 }

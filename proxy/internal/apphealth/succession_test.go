@@ -204,3 +204,36 @@ func TestStandbyMustRespondToItsCheck(t *testing.T) {
 		}
 	})
 }
+
+func TestRecoveryOfAnotherWorkerIsNoSwitchoverAmongSeveralActiveOnes(t *testing.T) {
+	runTCP(t, fsm.Application{HealthCheck: check}, []string{"db1"}, func(r *tcpRig) {
+		time.Sleep(time.Minute)
+		r.pass()
+		time.Sleep(time.Minute)
+		closings := r.closings.Load()
+		r.pass("db2")
+		time.Sleep(2 * time.Second)
+		r.pass("db1", "db2")
+		time.Sleep(time.Minute)
+		r.wantRoles("db1 db2", "db3")
+		if r.closings.Load() != closings {
+			r.t.Error("db1 has lost its connections")
+		}
+	})
+}
+
+func TestSuccessorOfAProcessKnowsWhichWorkerPassedLast(t *testing.T) {
+	var routes []string
+	runTCP(t, patroni, []string{"db2"}, func(r *tcpRig) {
+		time.Sleep(time.Minute)
+		routes = r.Table().LastResorts()
+	})
+	runTCP(t, patroni, nil, func(r *tcpRig) {
+		r.Table().InheritLastResorts(routes)
+		time.Sleep(time.Minute)
+		r.wantRoles("db2", "")
+		r.pass("db1")
+		time.Sleep(2100 * time.Millisecond)
+		r.wantRoles("db1", "db2")
+	})
+}

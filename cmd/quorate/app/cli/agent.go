@@ -43,6 +43,8 @@ func agentCommand(g *globals) *cobra.Command {
 it while it is not. On SIGTERM or Ctrl-C, it drains the worker and only then
 stops COMMAND. A second signal skips the drain, and a third kills COMMAND. The
 agent exits with the status of COMMAND. Without COMMAND, it watches the port.
+With --scheme tcp, it stops connecting once the port has accepted, unless you
+set --ready.
 
 Each flag has an environment variable, such as QUORATE_AGENT_STOP_TIMEOUT for
 --stop-timeout.`,

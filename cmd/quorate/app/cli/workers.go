@@ -495,7 +495,7 @@ func heldContexts(w admin.Worker) (list []string) {
 func unhealthyContexts(w admin.Worker) (list []string) {
 	const limit = 3
 	for _, c := range w.Contexts {
-		if c.Health != nil && w.Status != "unreachable" {
+		if c.Health != nil && !c.Health.Standby && w.Status != "unreachable" {
 			list = append(list, c.Path+" "+c.Health.String())
 		}
 	}

@@ -53,7 +53,7 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 				all.Summary = fmt.Sprintf("%s fails its health check on all workers", name)
 				all.Detail = all.Summary + " that accept new sessions in the balancer " + app.balancer + ", so the check is ignored and traffic continues"
 				if key.path.IsTCP() {
-					all.Detail = all.Summary + ", so each replica sends new connections only to the workers that it last saw pass"
+					all.Detail = all.Summary + " that accept new connections, so each replica uses only the workers that it last saw pass"
 				}
 				list = slices.Insert(list, 0, all)
 			}

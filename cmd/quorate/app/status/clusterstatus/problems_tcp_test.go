@@ -83,3 +83,13 @@ func TestStatusOfDatabasesWithRoles(t *testing.T) {
 		}
 	}
 }
+
+func TestStandbyIsNotDescribedAsFailing(t *testing.T) {
+	in := inputOf(scenario{}.tcpWorker("t1", "db").state(t))
+	reportEverywhere(in, raftnode.Unhealthy{Route: "t1", VHost: 1, Context: "/tcp:db", State: route.HealthFailing, Barred: true, Standby: true})
+	list, _ := in.View.Workers(raftnode.Applied{State: in.State}, nil)
+	w := list.Workers[0]
+	if w.Usable || !strings.HasPrefix(w.Why, "on standby") || w.Contexts[0].Health.Phrase() != "is on standby" {
+		t.Errorf("got %+v", w)
+	}
+}

@@ -106,6 +106,9 @@ func SetObstacles(w *admin.Worker, n *fsm.Node, obstacles eligibility.Lookup) {
 	first := slices.IndexFunc(w.Contexts, func(c admin.Context) bool { return c.Effective == fsm.Enabled.String() })
 	if !w.Usable && w.Status == route.StatusUp && first >= 0 {
 		w.Why = w.Contexts[first].Obstacles.WhyNot(eligibility.Obstacles.IsAvailable)
+		if h := w.Contexts[first].Health; h != nil && h.Standby {
+			w.Why = "on standby until it passes its health check"
+		}
 	}
 }
 
