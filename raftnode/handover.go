@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,8 +16,8 @@ const announceTimeout = 300 * time.Millisecond
 
 // HandOver prepares this replica for a graceful shutdown. It transfers leadership to another voter
 // and announces the shutdown to its peers. Afterwards the replica still serves Propose and Read
-// through the new leader, but declines leadership. If there is no other voter, or all of them are
-// also stopping, HandOver returns nil without a transfer.
+// through the new leader, but declines leadership. If all other voters are down or also stopping,
+// HandOver returns nil without a transfer.
 func (r *Replica) HandOver(ctx context.Context) error {
 	select {
 	case <-r.ready:
@@ -45,25 +46,23 @@ func (r *Replica) HandOver(ctx context.Context) error {
 
 // transferLeadership transfers leadership to the voter with the given ID, or to the best successor
 // if the ID is empty, and waits until a new leader is known. It does nothing if this replica is not
-// the leader or all other voters have resigned.
+// the leader, or if all other voters have resigned or are unreachable.
 func (r *Replica) transferLeadership(ctx context.Context, to string) error {
-	successor, others := r.chooseSuccessor(time.Now())
+	successor, mayFindOne := r.chooseSuccessor(time.Now())
 	if to != "" {
 		successor = raft.Server{ID: raft.ServerID(to), Address: raft.ServerAddress(to)}
-		others = true
 	}
-	if r.raft.State() != raft.Leader || !others {
+	switch {
+	case r.raft.State() != raft.Leader:
+		return nil
+	case successor.ID == "" && mayFindOne:
+		return errors.New("transfer leadership: no other voter that could lead has responded")
+	case successor.ID == "":
 		return nil
 	}
 	start := time.Now()
 	done := make(chan error, 1)
-	go func() {
-		if successor.ID == "" {
-			done <- r.raft.LeadershipTransfer().Error()
-		} else {
-			done <- r.raft.LeadershipTransferToServer(successor.ID, successor.Address).Error()
-		}
-	}()
+	go func() { done <- r.raft.LeadershipTransferToServer(successor.ID, successor.Address).Error() }()
 	select {
 	case err := <-done:
 		if err != nil {
@@ -89,11 +88,13 @@ func (r *Replica) transferLeadership(ctx context.Context, to string) error {
 	}
 }
 
-// chooseSuccessor returns the reachable voter with the highest applied index, or the zero value if
-// none is reachable. others reports whether any other voter has not resigned.
+// chooseSuccessor returns the voter with the highest applied index among those that respond and have
+// not resigned, or else the zero value. mayFindOne reports whether another attempt can succeed soon,
+// because such a voter has not been contacted yet, or has only just missed a call.
 //
-// hashicorp/raft would choose by log position alone, and could pick a voter that is down.
-func (r *Replica) chooseSuccessor(now time.Time) (successor raft.Server, others bool) {
+// hashicorp/raft would choose by log position alone. It could pick a voter that is down, or one that
+// has resigned and would pass leadership straight back.
+func (r *Replica) chooseSuccessor(now time.Time) (successor raft.Server, mayFindOne bool) {
 	var best uint64
 	for _, s := range r.servers() {
 		if s.Suffrage != raft.Voter || string(s.ID) == r.id {
@@ -103,10 +104,21 @@ func (r *Replica) chooseSuccessor(now time.Time) (successor raft.Server, others 
 		if c.report.Resigned || c.report.Stopping {
 			continue
 		}
-		others = true
+		mayFindOne = mayFindOne || c.firstFailure.IsZero() || c.isReachable(now)
 		if c.err == "" && c.isReachable(now) && c.report.AppliedIndex >= best {
 			successor, best = s, c.report.AppliedIndex
 		}
 	}
-	return successor, others
+	return successor, mayFindOne
+}
+
+// passOnLeadership transfers the leadership of a replica that has resigned, as soon as there is a
+// successor. It returns when the term ends.
+func (l *leadership) passOnLeadership() {
+	for {
+		_ = l.r.transferLeadership(l.ctx, "")
+		if syncutil.Sleep(l.ctx, reportInterval) != nil {
+			return
+		}
+	}
 }

@@ -73,3 +73,56 @@ func TestStopAllAtOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestStoppingReplicasKeepTheirLeaderWhileAVoterIsDown(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, nil)
+		leader, others := c.awaitLeader(c.startTrio())
+		c.kill(others[0])
+		register(t, leader, "w1")
+		time.Sleep(2 * unreachableAfter)
+		before := leader.raft.CurrentTerm()
+		for _, r := range []*testReplica{others[1], leader} {
+			if err := r.HandOver(t.Context()); err != nil {
+				t.Error(err)
+			}
+		}
+		time.Sleep(3 * time.Second) // simulates draining requests
+		if term := leader.raft.CurrentTerm(); term != before {
+			t.Errorf("the term has grown from %d to %d", before, term)
+		}
+		mustPropose(t, others[1], statusCommand("w1", 12))
+	})
+}
+
+func TestSuccessorRespondsAndHasNotResigned(t *testing.T) {
+	now := time.Now()
+	r := idleReplica(now, "lb2", "lb3")
+	want := func(when string, at time.Time, id string, mayFindOne bool) {
+		t.Helper()
+		if successor, got := r.chooseSuccessor(at); string(successor.ID) != id || got != mayFindOne {
+			t.Errorf("%s: got %q and %t, want %q and %t", when, successor.ID, got, id, mayFindOne)
+		}
+	}
+	r.peers.recordReport(Report{ID: "lb3", Name: "lb3", WriteTime: 1, Resigned: true, AppliedIndex: 9}, now.Add(1), now.Add(1))
+	want("one has resigned", now, "lb2", true)
+	r.peers.recordFailure("lb2", "timeout", now)
+	want("the other has missed a call", now, "", true)
+	want("the other is down", now.Add(unreachableAfter), "", false)
+}
+
+func TestProposalWaitsWhileRaftStarts(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, nil)
+		leader, others := c.awaitLeader(c.startTrio())
+		register(t, leader, "w1")
+		c.stop(others[0])
+		starting := c.open(others[0].name)
+		defer time.AfterFunc(100*time.Millisecond, func() { c.run(starting) }).Stop()
+		mustPropose(t, starting, statusCommand("w1", 12))
+	})
+}

@@ -109,7 +109,7 @@ func (l *leadership) run() {
 	defer l.r.leading.CompareAndSwap(l, nil)
 	l.wg.Go(l.runTicker)
 	if l.r.resigned.Load() {
-		l.wg.Go(func() { _ = l.r.transferLeadership(l.ctx, "") }) // this replica has resigned, so pass leadership on
+		l.wg.Go(l.passOnLeadership)
 	}
 	l.manageMembers()
 }

@@ -130,8 +130,15 @@ func (r *Replica) remoteLeader() (leaderView, error) {
 }
 
 // quorumReachable reports whether a quorum of voters may be reachable. Voters that have not been
-// contacted yet are assumed to be reachable.
+// contacted yet are assumed to be reachable, and so is a quorum until Raft has started and knows them.
 func (r *Replica) quorumReachable(now time.Time) bool {
+	select {
+	case <-r.ready:
+	default:
+		if len(r.storedServers) == 0 {
+			return true
+		}
+	}
 	return isQuorum(r.servers(), func(id raft.ServerID) bool {
 		c, _ := r.peers.snapshotOf(string(id))
 		return string(id) == r.id || c.firstFailure.IsZero() || c.isReachable(now)
