@@ -20,6 +20,9 @@ type Applications struct {
 	current  atomic.Pointer[index]
 	metrics
 
+	approver atomic.Pointer[approver] // nil until another process has replaced this one
+	lastAsk  atomic.Uint64
+
 	mu sync.Mutex // serializes Update and Share
 }
 
@@ -40,6 +43,8 @@ type Application struct {
 	settings fsm.Concurrency // guarded by Queue.mu, like the next fields
 	usable   usable
 	recent
+	inherited map[string][]*Ticket // the slots of old processes, by worker
+	asks      []pendingAsk         // the requests that wait in AwaitApproval
 }
 
 // usable holds what the limits leave after the slots of silent peers. A limit that is whole has 0.

@@ -5,9 +5,10 @@
 // whole Queue. It is offered a slot when one becomes free, and only then selects a worker. Each worker's
 // connection pool has a Queue, and so has each application with concurrency settings (applications.go).
 // The replicas divide an application's limits among themselves (shares.go), and no worker can take all of
-// a replica's share (reserve.go).
+// a replica's share (reserve.go). After a restart in place, the replica's processes have one share
+// together (old_processes.go).
 //
-// No method blocks, and the time to acquire or release a slot does not depend on the length of the queue.
+// No method of a Queue blocks, and the time to acquire or release a slot does not depend on the length of the queue.
 package overload
 
 import (
