@@ -47,6 +47,8 @@ type Proxy struct {
 	streams  streamSet
 	shutdown shutdownState
 
+	inherited atomic.Pointer[Clients] // those of old processes; never nil
+
 	streamingMethods grpcwire.MethodSet // the methods that have responded with several messages
 
 	limits     clientLimits
@@ -105,6 +107,7 @@ func New(c Config) (*Proxy, error) {
 		stats:      newStats(),
 		goroutines: goroutines.New(),
 	}
+	p.Inherit(Clients{})
 	p.parking = parking.New(p.goroutines)
 	p.streams = streamSet{open: map[*exchange]struct{}{}, tunnels: tunnel.Group{Goroutines: p.goroutines, Parking: p.parking, Log: p.log}}
 	p.shutdown.lifetime, p.shutdown.stop = context.WithCancel(context.Background())

@@ -7,7 +7,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/quorate/quorate/test/metrictest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // shareListener returns a change of Config that makes a second proxy wait on the listener of the first.
@@ -89,4 +95,54 @@ func TestReplacedProxyKeepsOnlyItsStreams(t *testing.T) {
 	<-lingered.Done()
 	startDrain(t, old)()
 	old.get("/").want(t, 200, "new")
+}
+
+func TestConnectionsOfOldProcessesCount(t *testing.T) {
+	r := startTCP(t, func(c *Config, _ *Listener) { c.Limits.TCPConnections = 3 })
+	r.addWorker("w1", greetAs("w1"))
+	r.Inherit(Clients{Requests: 6, Upgraded: 4, Connections: map[string]int64{r.tcpAddr: 2, "removed:80": 4}})
+	r.connect()
+	series := metrictest.Series(t, r.Collect)
+	for _, want := range []string{"client_connections " + r.tcpAddr + " 3", "client_connections removed:80 4", "http_requests_in_flight 7", "http_upgraded_connections 4"} {
+		if !slices.Contains(series, "quorate_"+want) {
+			t.Errorf("%s is missing from %q", want, series)
+		}
+	}
+	r.wantRefused()
+	r.Inherit(Clients{})
+	r.connect()
+}
+
+// stayingProcess is an old process that ends only when its TCP connections are reset.
+type stayingProcess struct{ isReset atomic.Bool }
+
+func (p *stayingProcess) AreRunning() bool { return !p.isReset.Load() }
+func (p *stayingProcess) ResetTCP()        { p.isReset.Store(true) }
+
+func TestOnlyTheLastReplicaAcceptsWhileAnOldProcessRuns(t *testing.T) {
+	for _, isLast := range []bool{true, false} {
+		old := new(stayingProcess)
+		r := startProxy(t, func(c *Config) {
+			c.LastReplica = func() bool { return isLast }
+			c.OldProcesses = old
+		})
+		r.register("w1", startWorker(t, respondWithName("page")))
+		ctx, expire := context.WithCancel(t.Context())
+		drained := make(chan error, 1)
+		go func() { drained <- r.Drain(ctx) }()
+		testenv.Eventually(t, "the shutdown has started", r.shutdown.draining.Load)
+		if isLast {
+			time.Sleep(50 * time.Millisecond) // without an old process, the listeners would close now
+			if r.shutdown.closing.Load() {
+				t.Fatal("the listeners are closing")
+			}
+			r.get("/").want(t, 200, "page")
+			expire()
+		}
+		<-drained
+		expire()
+		if old.isReset.Load() != isLast {
+			t.Errorf("last replica: %t, but the TCP connections are reset: %t", isLast, !isLast)
+		}
+	}
 }

@@ -77,7 +77,7 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	}
 	p.closeStreams(math.MaxInt64)
 	if hasKeptAccepting {
-		p.abortTCPTunnels() // new clients must not wait for connections that need never end
+		p.ResetTCPConnections() // new clients must not wait for connections that need never end
 	}
 	grace, cancel := context.WithTimeout(ctx, idleGrace)
 	pollUntil(grace, func() bool { return p.clients.open.Load() == 0 })
@@ -132,8 +132,8 @@ const handoverMargin = 5 * time.Second
 // serveUntilHandover keeps accepting connections during a shutdown if new clients have to wait for
 // the next process: either systemd keeps the socket open for that process, or no other replica can
 // serve them. Otherwise those clients would have no service until the longest download completes.
-// It returns once the connections from before the shutdown have closed, and reports whether it kept
-// accepting.
+// It returns once the connections from before the shutdown have closed, also in old processes, and
+// reports whether it kept accepting.
 func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 	kept := slices.ContainsFunc(p.clients.listeners, func(l *listener) bool { return l.kept })
 	if p.shutdown.released.Load() {
@@ -147,7 +147,10 @@ func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 		ctx, cancel = context.WithDeadline(ctx, end.Add(-min(handoverMargin, time.Until(end)/2)))
 		defer cancel()
 	}
-	over := func() bool { return p.clients.open.Load() <= p.clients.acceptedInDrain.Load() }
+	over := func() bool {
+		hasOldProcesses := p.cfg.OldProcesses != nil && p.cfg.OldProcesses.AreRunning()
+		return !hasOldProcesses && p.clients.open.Load() <= p.clients.acceptedInDrain.Load()
+	}
 	for _, l := range p.clients.listeners {
 		l.sendGoAway()
 	}

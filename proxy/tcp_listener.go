@@ -84,7 +84,7 @@ func (e tcpLimitError) Error() string {
 func (l *listener) hasRoomForTCP(conn *wire.Conn, limits *Limits) bool {
 	var cause error
 	switch {
-	case limits.TCPConnections > 0 && l.open.Load() > int64(limits.TCPConnections):
+	case limits.TCPConnections > 0 && l.openInReplica() > int64(limits.TCPConnections):
 		cause = tcpLimitError{l.label, limits.TCPConnections}
 	case limits.AllTCPConnections > 0 && l.p.clients.tcp.Load() > int64(limits.AllTCPConnections):
 		cause = tcpLimitError{"", limits.AllTCPConnections}
