@@ -26,9 +26,9 @@ func (t *Table) Uses() []Use {
 	return list
 }
 
-// Inherited adds the requests of a replaced process to the counters of this one, so that drains, holds
+// Inherited adds the requests of replaced processes to the counters of this one, so that drains, holds
 // and workers that stop an application wait for them. They count as streams, which affect neither
-// balancing nor limits. It is not safe for concurrent use.
+// balancing nor the limit of a connection pool. It is not safe for concurrent use.
 type Inherited struct {
 	shares map[Use]inheritedShare // the keys have no Requests
 }
@@ -47,20 +47,24 @@ func (s *inheritedShare) set(requests int64) {
 	s.context.inFlight.Add(delta)
 }
 
-// Set replaces the inherited requests with the list. The running argument is the replica's uptime.
+// Set replaces the inherited requests with the list, which can have a context several times. The running
+// argument is the replica's uptime.
 func (in *Inherited) Set(t *Table, list []Use, running time.Duration) {
-	next := make(map[Use]inheritedShare, len(list))
+	sums := map[Use]int64{}
 	for _, use := range list {
-		key := Use{Route: use.Route, VHost: use.VHost, Path: use.Path}
+		sums[Use{Route: use.Route, VHost: use.VHost, Path: use.Path}] += use.Requests
+	}
+	next := make(map[Use]inheritedShare, len(sums))
+	for key, requests := range sums {
 		share, isCounted := in.shares[key]
 		if !isCounted {
-			share.node = t.Node(string(use.Route))
+			share.node = t.Node(string(key.Route))
 			if share.node == nil {
 				continue
 			}
-			share.context = share.node.counters.contextFor(contextID{use.VHost, use.Path})
+			share.context = share.node.counters.contextFor(contextID{key.VHost, key.Path})
 		}
-		share.set(use.Requests)
+		share.set(requests)
 		next[key] = share
 	}
 	for key, share := range in.shares {
@@ -71,3 +75,43 @@ func (in *Inherited) Set(t *Table, list []Use, running time.Duration) {
 	}
 	in.shares = next
 }
+
+// An Ejection is an application that is ejected on one worker. A process reports them to its successor.
+type Ejection struct {
+	Route  fsm.JVMRoute `json:"route"`
+	VHost  int          `json:"vhost"`
+	Path   fsm.Path     `json:"path"`
+	Reason string       `json:"reason"`
+}
+
+// Ejections lists the ejected applications.
+func (t *Table) Ejections() (list []Ejection) {
+	for d := range t.Deployments() {
+		if h := d.Context.Health(); h != nil && h.State == HealthEjected {
+			list = append(list, Ejection{fsm.JVMRoute(d.Node.Route), d.VHost, d.Context.Path, h.Reason})
+		}
+	}
+	return list
+}
+
+// InheritEjections leaves the ejections of a replaced process for the health monitor, which calls TakeEjection.
+func (t *Table) InheritEjections(list []Ejection) {
+	byPath := map[fsm.Path][]Ejection{}
+	for _, e := range list {
+		byPath[e.Path] = append(byPath[e.Path], e)
+	}
+	for d := range t.Deployments() {
+		for _, e := range byPath[d.Context.Path] {
+			if string(e.Route) == d.Node.Route && e.VHost == d.VHost {
+				d.Context.inheritedEjection.Store(&e)
+			}
+		}
+		// The monitor knows only the workers that have had a request, and ejects at most half of those.
+		if len(byPath[d.Context.Path]) > 0 {
+			d.Context.others.Add(false)
+		}
+	}
+}
+
+// TakeEjection returns the context's ejection in the replaced process once, and otherwise nil.
+func (c *Context) TakeEjection() *Ejection { return c.inheritedEjection.Swap(nil) }

@@ -2,6 +2,7 @@ package outlier
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/errorrate"
@@ -124,6 +125,13 @@ func Evaluate(now time.Time, workers []*Tracker, maxEjected int) {
 			ejected++
 		}
 	}
+}
+
+// ResumeEjection continues the ejection for which another process's tracker has given the Reason. It lasts as
+// long as a first one.
+func (t *Tracker) ResumeEjection(now time.Time, reason string) {
+	t.evidence, _, _ = strings.Cut(reason, "; ")
+	t.eject(now)
 }
 
 func (t *Tracker) eject(now time.Time) {

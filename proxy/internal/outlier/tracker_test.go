@@ -96,3 +96,14 @@ func TestSteeredBadRequestsEjectNoWorker(t *testing.T) {
 		}
 	}
 }
+
+func TestResumedEjectionKeepsItsReason(t *testing.T) {
+	now := time.Now()
+	old, next := Tracker{evidence: "all failed"}, Tracker{}
+	old.eject(now)
+	next.ResumeEjection(now, old.Reason())
+	Evaluate(now, []*Tracker{&next, {}}, 1)
+	if !next.Ejected() || next.Reason() != old.Reason() {
+		t.Errorf("ejected: %t, because %q", next.Ejected(), next.Reason())
+	}
+}
