@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"time"
@@ -24,6 +26,8 @@ type call struct {
 	// state is set for an endpoint that needs a quorum. It includes every change that any replica
 	// acknowledged before the request.
 	state *fsm.State
+
+	isDetached bool // see detach
 }
 
 // A handler implements an endpoint. If the endpoint has a MediaType, the handler writes the
@@ -51,8 +55,10 @@ func serve[Q, R any](s *Server, e endpoint.Endpoint[Q, R], handle handler[Q, R])
 		return handle(c, &q)
 	}
 	return route{pattern: description.Pattern(), role: e.Role, endpoint: description, handler: func(w http.ResponseWriter, r *http.Request) {
-		response, err := run(&call{server: s, spec: description.Spec, request: r, response: w, user: callerOf(r)})
+		c := &call{server: s, spec: description.Spec, request: r, response: w, user: callerOf(r)}
+		response, err := run(c)
 		switch {
+		case c.isDetached:
 		case err != nil:
 			writeError(w, err)
 		case e.MediaType == "":
@@ -121,6 +127,29 @@ func (c *call) ignoreCancellation() {
 // allowLongResponse lets the call outlast the server's read timeout.
 func (c *call) allowLongResponse() {
 	http.NewResponseController(c.response).SetReadDeadline(time.Time{})
+}
+
+// detach takes the call's connection from the server, so that it outlasts Server.Run. The handler's result
+// is then ignored. The returned function sends a successful response and closes the connection. It is nil
+// with HTTP/2, whose connections cannot be detached.
+func (c *call) detach() (respond func(response any)) {
+	header := c.response.Header().Clone()
+	conn, _, err := http.NewResponseController(c.response).Hijack()
+	if err != nil {
+		return nil
+	}
+	c.isDetached = true
+	header.Set("Content-Type", "application/json")
+	header.Set("X-Content-Type-Options", "nosniff")
+	return func(response any) {
+		defer conn.Close()
+		body, _ := json.Marshal(response)
+		body = append(body, '\n')
+		conn.SetWriteDeadline(time.Now().Add(time.Second))
+		r := http.Response{StatusCode: http.StatusOK, ProtoMajor: 1, ProtoMinor: 1, Header: header, Close: true,
+			ContentLength: int64(len(body)), Body: io.NopCloser(bytes.NewReader(body))}
+		_ = r.Write(conn) // the client can have left
+	}
 }
 
 // latestState returns the state for a query. Without a quorum, that is the local state.

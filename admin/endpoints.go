@@ -505,8 +505,9 @@ var (
 
 	// RestartReplica begins to [replace this replica's process](operations.md#restarting-a-replica).
 	//
-	// It does not wait for the result. A replica that cannot restart in place, as in a container, responds with 409.
-	RestartReplica = endpoint.Endpoint[endpoint.None, Restart]{
+	// A replica that cannot restart in place, as in a container, responds with 409. Over HTTP/1.1, a client can wait for the
+	// result, which then arrives even if the admin port has changed. If the state is still `running`, poll `GET /api/v1/restart`.
+	RestartReplica = endpoint.Endpoint[RestartRequest, Restart]{
 		Name: "RestartReplica", Method: http.MethodPost, Path: "/api/v1/restart", Role: roleAdmin, Local: true,
 	}
 

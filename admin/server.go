@@ -122,8 +122,10 @@ type Config struct {
 	ReopenLogs func(context.Context) error
 
 	// Restart begins a restart in place, and LastRestart describes it, also in the new process.
-	Restart     func() (Restart, error)
-	LastRestart func() Restart
+	// AfterRestart calls a function once, with the result of the restart that has begun last.
+	Restart      func() (Restart, error)
+	AfterRestart func(func(Restart))
+	LastRestart  func() Restart
 
 	// NotJoined returns the reasons why a rolling restart must not continue past this ready replica.
 	NotJoined func(context.Context) []string

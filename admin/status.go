@@ -91,6 +91,8 @@ type Self struct {
 	FirstIndex   uint64    `json:"first_index"`   // the first entry of its Raft log
 	StateHash    string    `json:"state_hash"`    // the hash of its state
 	Addresses    Addresses `json:"addresses"`     // the addresses of its listeners
+
+	OldProcesses []OldProcess `json:"old_processes,omitempty"` // those that a [restart in place](operations.md#restarting-a-replica) has replaced; the oldest comes first
 }
 
 // Addresses holds the listen addresses of a replica.

@@ -114,10 +114,12 @@ func TestRestartInPlaceDropsNothing(t *testing.T) {
 		}
 	}
 
-	// The second processes have no tunnels left, and stay only for those of the first ones.
-	for _, conn := range sockets[3:] {
+	// The second processes have no tunnels left, and the first ones do not need them.
+	for i, conn := range sockets[3:] {
 		conn.Close()
+		awaitExit(t, replaced[3+i])
 	}
+	e2ekit.AwaitCLI(t, c, "status", 0, fmt.Sprintf("The old process %d of lb1 stays for 1 request or tunnel.", replaced[0]))
 	c.WantOutput("hold w1", 0)
 	e2ekit.AwaitCLI(t, c, "drain w1 --idle 0s --timeout 1s", 1, "3 requests in flight")
 	for _, conn := range sockets[:3] {
@@ -139,6 +141,7 @@ func TestStopAfterARestartEndsAllProcesses(t *testing.T) {
 	first := r.PID()
 	conn := openEchoSocket(c, r)
 	c.Must(r.RestartInPlace())
+	openEchoSocket(c, r)
 	c.Must(r.RestartInPlace())
 
 	// The first process writes the tunnel's line, so it must follow a rotation.

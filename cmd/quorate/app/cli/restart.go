@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,16 +34,13 @@ and WebSockets, for at most replica.restart_drain_timeout. SIGUSR2 does the
 same.
 
 The command returns when the new process serves. If that process fails, the old
-one keeps running, and the command exits with 1. A container or a Windows
-service cannot restart in place.`,
+one keeps running, and the command exits with 1. It exits with 3 if the replica
+has restarted, but a shared setting of its file differs from the cluster's. A
+container or a Windows service cannot restart in place.`,
 		Example: "  quorate restart\n  quorate restart --addr 10.0.0.12:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			begun, _, err := admin.RestartReplica.Call(cmd.Context(), g.client, endpoint.None{})
-			if err != nil {
-				return fmt.Errorf("restart: %w", err)
-			}
-			result, raw, err := g.awaitRestart(cmd.Context(), begun.Started)
+			result, raw, err := g.restart(cmd.Context())
 			if err != nil {
 				return fmt.Errorf("restart: %w", err)
 			}
@@ -50,14 +48,38 @@ service cannot restart in place.`,
 			if result.Remaining > 0 {
 				text += "\nThe previous process stays for " + textfmt.Plural(result.Remaining, "request or tunnel", "requests and tunnels") + "."
 			}
-			return g.printResult(raw, text)
+			var incomplete error
+			if len(result.IgnoredShared) > 0 {
+				text += "\n" + describeIgnoredShared("restart", result.IgnoredShared)
+				incomplete = exitCodeError(3)
+			}
+			return cmp.Or(g.printResult(raw, text), incomplete)
 		},
 	}
 	g.addReplicaFlags(c)
 	return c
 }
 
-// awaitRestart waits for the success of the restart that has started at the given time.
+// restart restarts the replica, and returns the result if that is a success.
+func (g *globals) restart(ctx context.Context) (admin.Restart, []byte, error) {
+	// A replica that hangs must not get the long timeout.
+	if _, _, err := admin.GetRestart.Call(ctx, g.client, endpoint.None{}); err != nil {
+		return admin.Restart{}, nil, err
+	}
+	usual := g.client.http.Timeout
+	g.client.http.Timeout = restartTimeout
+	result, raw, err := admin.RestartReplica.Call(ctx, g.client, admin.RestartRequest{Wait: "true"})
+	g.client.http.Timeout = usual
+	if err == nil && result.State == admin.RestartRunning { // for example, one of the two processes runs 0.9.0
+		result, raw, err = g.awaitRestart(ctx, result.Started)
+	}
+	if err == nil && result.State != admin.RestartDone {
+		err = textfmt.WithHint(errors.New(result.Error), "The previous process keeps running. Correct the cause, and repeat the command")
+	}
+	return result, raw, err
+}
+
+// awaitRestart polls for the result of the restart that has started at the given time.
 func (g *globals) awaitRestart(ctx context.Context, started time.Time) (admin.Restart, []byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, restartTimeout, errors.New("it has not finished: see the replica's log"))
 	defer cancel()
@@ -72,9 +94,7 @@ func (g *globals) awaitRestart(ctx context.Context, started time.Time) (admin.Re
 			silence += restartPollInterval
 		case !restart.Started.Equal(started):
 			return restart, nil, errors.New("the replica has since been started again: see its log")
-		case restart.State == admin.RestartFailed:
-			return restart, nil, textfmt.WithHint(errors.New(restart.Error), "The previous process keeps running. Correct the cause, and repeat the command")
-		case restart.State == admin.RestartDone:
+		case restart.State != admin.RestartRunning:
 			return restart, raw, nil
 		}
 	}

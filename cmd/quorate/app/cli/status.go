@@ -170,6 +170,9 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 	printTruncatedList(w, describeIdleVersions(s.LiveVersions, describeLiveVersion))
 	printRollLines(w, s.Rolls)
 	printTruncatedList(w, s.Notices)
+	for _, p := range s.Replica.OldProcesses {
+		fmt.Fprintf(w, "- The old process %d of %s stays for %s.\n", p.PID, s.Replica.Name, describeOldClients(p))
+	}
 	if isStandalone(s) {
 		fmt.Fprintln(w)
 		printStandalone(w, s)
@@ -186,6 +189,14 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 		printFloatingIPs(w, s.FloatingIPs, false)
 	}
 	printACMESummary(w, s.Certificates, now)
+}
+
+// describeOldClients names what keeps a replaced process running.
+func describeOldClients(p admin.OldProcess) string {
+	if p.Requests == 0 && p.Connections > 0 {
+		return textfmt.Plural(int(p.Connections), "idle connection", "idle connections")
+	}
+	return textfmt.Plural(int(p.Requests), "request or tunnel", "requests and tunnels")
 }
 
 // printAdvice prints a remedy, given in Markdown, as plain text. It does not break a command into lines.

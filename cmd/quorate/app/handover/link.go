@@ -1,7 +1,7 @@
 // Package handover connects a replica's process to the one that replaces it in a restart.
 //
-// The predecessor starts the successor with its listeners and one end of a socket pair, over which
-// they exchange Messages as lines of JSON:
+// The predecessor starts the successor with its listeners, one end of a socket pair, and its own links to
+// older processes. Over a link, two processes exchange Messages as lines of JSON:
 //
 //	predecessor                          successor
 //	Sockets      ──────────────────────►
@@ -9,53 +9,80 @@
 //	Start        ──────────────────────►             the data directory is free
 //	             ◄──────────────────────  Ready      it has caught up, but accepts no clients yet
 //	TakeOver     ──────────────────────►             the predecessor accepts no more
+//	             ◄──────────────────────  Serving    it accepts clients
 //	InFlight     ──────────────────────►             repeated from Start until the predecessor exits
-//	             ◄──────────────────────  State, ReopenLogs, DrainAddress, Admission, Closings or Stop
+//	Counters, Reload or ReopenLogs ────►
+//	             ◄──────────────────────  State, ReopenLogs, DrainAddress, Admission, Closings, Approved, Stop or ResetTCP
 //
-// The two can be different releases, so fields keep their names and meanings.
+// With TakeOver, the successor adopts the older processes, so every old process has a link to the newest one,
+// and none depends on another. An old process does not notice that the other end of its link has changed.
+//
+// The two can be different releases, so fields keep their names and meanings. A process of 0.9.0 sends no
+// Report and adopts no process. Its predecessor then stays for the older ones, and reports their requests as its own.
 package handover
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"sync"
 	"time"
 
+	dto "github.com/prometheus/client_model/go"
+
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/clientca"
+	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// A Message has one purpose, and its other fields are empty.
+// A Message has one purpose, and its other fields are empty. Start comes with InFlight and Report,
+// and so does TakeOver for a successor that adopts.
 type Message struct {
-	Sockets  *[]Socket    `json:"sockets,omitempty"`
-	Start    *Start       `json:"start,omitempty"`
-	TakeOver *TakeOver    `json:"take_over,omitempty"`
-	InFlight *[]route.Use `json:"in_flight,omitempty"`
-	Routes   uint64       `json:"routes,omitempty"` // with InFlight: the index of a State that it now routes with
+	Sockets  *[]Socket           `json:"sockets,omitempty"`
+	Offers   []Offer             `json:"offers,omitempty"` // with Sockets
+	Start    *Start              `json:"start,omitempty"`
+	TakeOver *TakeOver           `json:"take_over,omitempty"`
+	InFlight *[]route.Use        `json:"in_flight,omitempty"`
+	Routes   uint64              `json:"routes,omitempty"`   // with InFlight: the index of a State that it now routes with
+	Report   *Report             `json:"report,omitempty"`   // with InFlight
+	Counters []*dto.MetricFamily `json:"counters,omitempty"` // the increase since the last such message, or since 0 with Start
+	Reload   bool                `json:"reload,omitempty"`   // it has received SIGHUP
 
 	Prepared     bool            `json:"prepared,omitempty"`
 	Ready        *Ready          `json:"ready,omitempty"`
 	Failure      string          `json:"failure,omitempty"` // instead of Prepared or Ready
+	Serving      *admin.Restart  `json:"serving,omitempty"`
 	State        *State          `json:"state,omitempty"`
-	ReopenLogs   bool            `json:"reopen_logs,omitempty"`
+	ReopenLogs   bool            `json:"reopen_logs,omitempty"` // from an old process: it has received SIGUSR1
 	DrainAddress *DrainAddress   `json:"drain_address,omitempty"`
 	Admission    *Admission      `json:"admission,omitempty"` // after TakeOver, and after each reload
 	Closings     []proxy.Closing `json:"closings,omitempty"`  // repeated while the connections are open
+	Approved     []uint64        `json:"approved,omitempty"`  // see overload.Holder
 	Stop         bool            `json:"stop,omitempty"`
+	ResetTCP     bool            `json:"reset_tcp,omitempty"` // after Stop: new clients would have to wait for its TCP connections
+}
+
+// A Report describes what an old process uses of the replica's limits.
+type Report struct {
+	Clients proxy.Clients     `json:"clients"`
+	Slots   overload.Holdings `json:"slots,omitempty"`
 }
 
 // Start describes the predecessor at the time when it has given up the data directory.
 type Start struct {
-	Restart   admin.Restart `json:"restart"`
-	ReplicaID string        `json:"replica_id"`
-	Index     uint64        `json:"index"` // of the state with which it routes
-	InFlight  []route.Use   `json:"in_flight"`
-	NotReady  []string      `json:"not_ready"`
+	Restart   admin.Restart    `json:"restart"`
+	ReplicaID string           `json:"replica_id"`
+	Index     uint64           `json:"index"` // of the state with which it routes
+	InFlight  []route.Use      `json:"in_flight"`
+	Ejections []route.Ejection `json:"ejections,omitempty"`
+	NotReady  []string         `json:"not_ready"`
 	// A successor has failed unless it becomes ready and finds a leader, as far as these fields demand.
 	MustBeReady    bool `json:"must_be_ready"`
 	MustHaveLeader bool `json:"must_have_leader"`
@@ -64,12 +91,15 @@ type Start struct {
 // Ready describes a successor that can take over.
 type Ready struct {
 	Version string `json:"version"`
+	Adopts  bool   `json:"adopts,omitempty"` // it adopts old processes, approves their requests, and sends Serving
 }
 
 // TakeOver passes on what the predecessor has kept until the successor was ready.
 type TakeOver struct {
 	Restart     admin.Restart `json:"restart"`
 	FloatingIPs []netip.Addr  `json:"floating_ips"` // those that are configured on this host
+
+	OldProcesses []OldProcess `json:"old_processes,omitempty"` // those that were offered, and still run
 }
 
 // State is a later state for the requests that the predecessor still routes.
@@ -106,12 +136,14 @@ type Link struct {
 	outgoing chan Message
 	ended    chan struct{} // closed when nothing more can arrive
 	written  chan struct{} // closed when the writer has exited
+	unread   []byte        // the start of a message that has not arrived in full; set before ended is closed
 
 	closing   chan struct{}
 	closeOnce sync.Once
 }
 
-func newLink(conn net.Conn) *Link {
+// newLink returns the link of a connection, from which another process may already have taken the unread bytes.
+func newLink(conn net.Conn, unread []byte) *Link {
 	l := &Link{
 		conn:     conn,
 		incoming: make(chan Message, maxQueuedMessages),
@@ -120,17 +152,22 @@ func newLink(conn net.Conn) *Link {
 		written:  make(chan struct{}),
 		closing:  make(chan struct{}),
 	}
-	go l.read()
+	go l.read(bufio.NewReader(io.MultiReader(bytes.NewReader(unread), conn)))
 	go l.write()
 	return l
 }
 
-func (l *Link) read() {
+func (l *Link) read(lines *bufio.Reader) {
 	defer close(l.ended)
 	defer close(l.incoming)
-	for decoder := json.NewDecoder(l.conn); ; {
+	for {
+		line, err := lines.ReadBytes('\n')
+		if err != nil {
+			l.unread = line
+			return
+		}
 		var m Message
-		if decoder.Decode(&m) != nil {
+		if json.Unmarshal(line, &m) != nil {
 			return
 		}
 		select {
@@ -157,11 +194,14 @@ func (l *Link) write() {
 	}
 }
 
-// Send queues a message. It never blocks, so that a paused process cannot stall the other one.
-func (l *Link) Send(m Message) {
+// Send queues a message, and reports whether there was room. It never blocks, so that a paused process cannot
+// stall the other one.
+func (l *Link) Send(m Message) bool {
 	select {
 	case l.outgoing <- m:
+		return true
 	default:
+		return false
 	}
 }
 

@@ -45,7 +45,7 @@ func listen(t *testing.T, addresses ...string) (sockets Sockets) {
 
 func TestSuccessorGetsTheSockets(t *testing.T) {
 	sockets := listen(t, "first", "second")
-	next, err := Spawn(os.Args[:1], sockets, nil, false)
+	next, err := Spawn(os.Args[:1], sockets, new(OldProcesses), nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestFailedSuccessorNamesTheCause(t *testing.T) {
 		"the file is invalid":       os.Args[:1],
 		"has ended (exit status 3)": {"sh", "-c", "exit 3"},
 	} {
-		next, err := Spawn(command, nil, []string{"FAILURE=the file is invalid"}, false)
+		next, err := Spawn(command, nil, new(OldProcesses), []string{"FAILURE=the file is invalid"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func TestClosedSocketIsNotHandedOver(t *testing.T) {
 
 func TestSendNeverWaitsForAPausedProcess(t *testing.T) {
 	own, paused := net.Pipe()
-	link := newLink(own)
+	link := newLink(own, nil)
 	for range 3 * maxQueuedMessages {
 		link.Send(Message{Stop: true})
 	}

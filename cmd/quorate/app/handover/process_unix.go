@@ -3,7 +3,6 @@
 package handover
 
 import (
-	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -26,10 +25,10 @@ func socketPair() (first, second *os.File, err error) {
 	return os.NewFile(uintptr(pair[0]), "link"), os.NewFile(uintptr(pair[1]), "link"), nil
 }
 
-// duplicate returns another descriptor of a TCP listener. If it came from the listener's File method,
+// duplicate returns another descriptor of a socket. If it came from the socket's File method,
 // os/exec would make the socket blocking, also for this process.
-func duplicate(l net.Listener) (*os.File, error) {
-	raw, err := l.(*net.TCPListener).SyscallConn()
+func duplicate(socket syscall.Conn) (*os.File, error) {
+	raw, err := socket.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
@@ -41,5 +40,5 @@ func duplicate(l net.Listener) (*os.File, error) {
 	if failure != nil {
 		return nil, os.NewSyscallError("fcntl", failure)
 	}
-	return os.NewFile(uintptr(second), l.Addr().String()), nil
+	return os.NewFile(uintptr(second), "socket"), nil
 }

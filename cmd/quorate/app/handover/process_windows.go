@@ -2,7 +2,6 @@ package handover
 
 import (
 	"errors"
-	"net"
 	"os"
 	"syscall"
 )
@@ -17,6 +16,6 @@ func Obstacle(bool) error {
 
 func socketPair() (first, second *os.File, err error) { return nil, nil, errors.ErrUnsupported }
 
-func duplicate(net.Listener) (*os.File, error) { return nil, errors.ErrUnsupported }
+func duplicate(syscall.Conn) (*os.File, error) { return nil, errors.ErrUnsupported }
 
 func siblingAttributes() *syscall.SysProcAttr { return nil }

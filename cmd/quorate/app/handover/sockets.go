@@ -45,7 +45,7 @@ func (all Sockets) StillOpen() Sockets {
 // Duplicate returns sockets that stay open when the original ones are closed.
 func (all Sockets) Duplicate() (copies Sockets, err error) {
 	for _, s := range all {
-		file, err := duplicate(s.Listener)
+		file, err := duplicate(s.Listener.(*net.TCPListener))
 		if err == nil {
 			s.Listener, err = listenerOf(file)
 		}

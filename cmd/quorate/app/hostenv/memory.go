@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"math"
 	"runtime/debug"
+	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
@@ -25,11 +26,46 @@ func limitMemory(log *slog.Logger, provider memlimit.Provider) {
 	}
 }
 
-// MemoryLimit returns Go's soft memory limit in bytes, or 0 if there is none.
+// reserved is the part of the replica's soft memory limit that this process leaves to others.
+var reserved struct {
+	sync.Mutex
+	bytes int64
+}
+
+// MemoryLimit returns the replica's soft memory limit in bytes, or 0 if there is none.
 func MemoryLimit() int64 {
+	reserved.Lock()
+	defer reserved.Unlock()
+	return wholeLimit()
+}
+
+// wholeLimit implements MemoryLimit. The caller must have locked reserved.
+func wholeLimit() int64 {
 	limit := debug.SetMemoryLimit(-1)
 	if limit == math.MaxInt64 {
 		return 0
 	}
-	return limit
+	return limit + reserved.bytes
+}
+
+// ReserveMemory sets Go's soft limit to what the replica's other processes leave of MemoryLimit. This process
+// keeps at least a quarter, because it would otherwise do little but collect garbage.
+func ReserveMemory(usedByOthers int64) {
+	reserved.Lock()
+	defer reserved.Unlock()
+	if limit := wholeLimit(); limit > 0 {
+		reserved.bytes = min(usedByOthers, limit-limit/4)
+		debug.SetMemoryLimit(limit - reserved.bytes)
+	}
+}
+
+// replacedGCPercent keeps the heap of a replaced process close to what its connections need.
+const replacedGCPercent = 10
+
+// YieldMemory makes a replaced process leave the rest of a memory limit to its successor.
+func YieldMemory() {
+	if MemoryLimit() > 0 {
+		debug.SetGCPercent(replacedGCPercent)
+		debug.FreeOSMemory()
+	}
 }

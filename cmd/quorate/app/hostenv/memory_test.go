@@ -24,3 +24,25 @@ func TestMemoryLimitFollowsTheCgroupUnlessItIsExplicit(t *testing.T) {
 		}
 	}
 }
+
+func TestProcessesShareTheMemoryLimit(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(4 << 30))
+	for _, c := range []struct{ others, want int64 }{{1 << 30, 3 << 30}, {9 << 30, 1 << 30}, {0, 4 << 30}} {
+		ReserveMemory(c.others)
+		if got := debug.SetMemoryLimit(-1); got != c.want || MemoryLimit() != 4<<30 {
+			t.Errorf("%+v: the process has %d of %d", c, got, MemoryLimit())
+		}
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	YieldMemory()
+	if got := debug.SetGCPercent(100); got != replacedGCPercent {
+		t.Errorf("a replaced process lets its heap grow by %d%%", got)
+	}
+
+	debug.SetMemoryLimit(math.MaxInt64)
+	ReserveMemory(1 << 30)
+	YieldMemory()
+	if limit, percent := debug.SetMemoryLimit(-1), debug.SetGCPercent(100); limit != math.MaxInt64 || percent != 100 {
+		t.Errorf("without a limit, the process has got %d and %d%%", limit, percent)
+	}
+}

@@ -55,7 +55,7 @@ func (r *Replica) Start() error {
 func (r *Replica) RestartInPlace() error {
 	return r.Process().Replace(func() (int, error) {
 		code, stdout, stderr, err := r.Run("restart", "-o", "json")
-		if err == nil && code != 0 {
+		if err == nil && code != 0 && code != 3 { // 3 is a success after which the file's shared settings differ
 			err = fmt.Errorf("%s: exit code %d: %s", r.Name, code, stderr)
 		}
 		var restart admin.Restart

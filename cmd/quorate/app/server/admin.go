@@ -65,7 +65,8 @@ func (s *Server) openAdmin() error {
 		Reload:           s.reloader.Reload,
 		ReopenLogs:       s.reloader.ReopenLogs,
 		Restart:          s.restarts.Begin,
-		LastRestart:      s.restarts.Last,
+		LastRestart:      s.restarts.Describe,
+		AfterRestart:     s.restarts.After,
 		Members:          o.membership(),
 		Operate:          o.operations(),
 		Manager:          s.managerConfig(),
@@ -94,7 +95,7 @@ func (s *Server) openAdmin() error {
 	}
 	if s.cfg.Metrics.Enabled {
 		s.registerMetrics()
-		ac.Metrics = s.registry
+		ac.Metrics = s.gatherer()
 	}
 	if ac.Listener, err = s.listen(a.Address, func() (net.Listener, error) { return net.Listen("tcp", a.Address) }); err != nil {
 		return hostenv.ExplainListen(err, "admin.address", a.Address)

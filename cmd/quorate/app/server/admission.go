@@ -11,9 +11,9 @@ import (
 
 // A replaced process keeps its connections, but its successor's configuration decides which clients are admitted.
 
-// shareAdmission tells the predecessor which clients this process admits with the configuration cfg.
+// shareAdmission tells the old processes which clients this process admits with the configuration cfg.
 func (s *Server) shareAdmission(cfg *config.Config) {
-	s.takeover.send(handover.Message{Admission: &handover.Admission{
+	s.old.Send(handover.Message{Admission: &handover.Admission{
 		TCPAllowlists:  s.proxy.TCPAllowlists(),
 		TrustedProxies: cfg.Traffic.TrustedProxies,
 		ClientCAs:      listenertls.ClientCAs(cfg),

@@ -42,6 +42,6 @@ func (s *Server) doctorInput() *doctor.Replica {
 		Gossip:       s.gossip,
 		WriteVersion: s.options.WriteVersion,
 		Hashes:       func() any { return s.replica.Hashes() },
-		Metrics:      s.registry,
+		Metrics:      s.gatherer(),
 	}
 }

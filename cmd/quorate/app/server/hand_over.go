@@ -9,8 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
+	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -26,13 +29,29 @@ import (
 const (
 	// startTimeout is how long a successor has to open the data directory and become ready.
 	startTimeout = 5 * time.Minute
-	// inFlightInterval is how often a replaced process reports its requests.
-	inFlightInterval = 100 * time.Millisecond
+	// servingTimeout is how long a process without clients waits for its successor to confirm the restart.
+	servingTimeout = 5 * time.Second
 	// reopenInterval is the pause before the old process tries again to open its components.
 	reopenInterval = time.Second
 )
 
 var errRestart = errors.New("restart in place")
+
+// A process holds what the Servers of one process share. There is one for each failed restart, and each
+// ends when it has no clients left.
+type process struct {
+	lifetime context.Context // that of Run
+	resumed  errgroup.Group  // the Servers after the first
+
+	lingering    context.Context // done at replica.restart_drain_timeout after the process has been replaced
+	endLingering context.CancelFunc
+}
+
+func newProcess(ctx context.Context) *process {
+	p := &process{lifetime: ctx}
+	p.lingering, p.endLingering = context.WithCancel(ctx)
+	return p
+}
 
 // handOver passes the replica to next, or back to this process, and serves the remaining requests. It
 // closes sockets, which are duplicates of the listeners.
@@ -41,15 +60,17 @@ func (s *Server) handOver(ctx context.Context, t tasks, next *handover.Successor
 	s.stopControlPlane(t)
 
 	restart := start.Restart
-	ready, err := s.startSuccessor(ctx, next.Link, start)
+	to, err := s.startSuccessor(ctx, next.Link, start)
 	if err == nil {
 		sockets.Close()
 		s.supervisor.HandOver(next.PID)
 		restart.State = admin.RestartDone
 		restart.PID = next.PID
-		restart.Version = ready.Version
-		s.log.Info("restarted", "pid", next.PID, "version", ready.Version, "took", time.Since(restart.Started).Round(time.Millisecond))
-		s.linger(ctx, t, next.Link, restart)
+		restart.Version = to.ready.Version
+		s.log.Info("restarted", "pid", next.PID, "version", restart.Version, "took", time.Since(restart.Started).Round(time.Millisecond))
+		time.AfterFunc(s.cfg.Replica.RestartDrainTimeout, s.process.endLingering)
+		time.AfterFunc(sharingTime, hostenv.YieldMemory) // its keep-alive connections have closed by then
+		s.linger(t, to, restart)
 		s.log.Info("replaced process stopped", "pid", os.Getpid())
 		return nil
 	}
@@ -57,14 +78,14 @@ func (s *Server) handOver(ctx context.Context, t tasks, next *handover.Successor
 	if ctx.Err() == nil {
 		restart = s.restarts.fail(err)
 	}
-	link, result := s.reopen(ctx, sockets, start)
+	to = s.reopen(ctx, sockets, start)
 	sockets.Close()
-	if link == nil {
+	if to == nil {
 		s.stopFrozen(t, context.Cause(ctx))
 		return nil
 	}
-	s.linger(ctx, t, link, restart)
-	return <-result
+	s.linger(t, to, restart)
+	return nil
 }
 
 // stopFrozen shuts down a replica that has been stopped before any successor has taken over.
@@ -109,48 +130,47 @@ func (s *Server) stopControlPlane(t tasks) {
 }
 
 // startSuccessor waits until a prepared successor is ready to take over.
-func (s *Server) startSuccessor(ctx context.Context, link *handover.Link, start handover.Start) (*handover.Ready, error) {
+func (s *Server) startSuccessor(ctx context.Context, link *handover.Link, start handover.Start) (*successorLink, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("the new process is not ready after %s", startTimeout))
-	start.InFlight = s.proxy.Table().Uses()
-	link.Send(handover.Message{Start: &start})
+	to := newSuccessorLink(s, link)
+	to.sendStart(start)
 	var reporting sync.WaitGroup
 	defer reporting.Wait()
 	defer cancel()
-	reporting.Go(func() { s.reportInFlight(ctx, link) })
+	reporting.Go(func() { to.reportUse(ctx) })
 	for {
 		m, err := link.Receive(ctx)
-		if err != nil || m.Ready != nil {
-			return m.Ready, err
+		if err != nil {
+			return nil, err
 		}
-		s.obey(link, m)
+		if m.Ready != nil {
+			to.ready = *m.Ready
+			return to, nil
+		}
+		s.obey(to, m)
 	}
 }
 
-// reportInFlight tells a successor of this process's requests, until ctx is canceled.
-func (s *Server) reportInFlight(ctx context.Context, link *handover.Link) {
-	for range syncutil.Every(ctx, inFlightInterval) {
-		link.Send(handover.Message{InFlight: new(s.proxy.Table().Uses())})
-	}
-}
-
-// reopen starts a second Server in this process. It returns the link to it once it is ready, and a channel
-// for the result of its Run. Both are nil if ctx is canceled first.
-func (s *Server) reopen(ctx context.Context, sockets handover.Sockets, start handover.Start) (*handover.Link, <-chan error) {
+// reopen starts a second Server in this process. It returns the link to it once it is ready, or nil if ctx is
+// canceled first.
+func (s *Server) reopen(ctx context.Context, sockets handover.Sockets, start handover.Start) *successorLink {
 	start.MustBeReady = false // nothing else could take over
 	start.MustHaveLeader = false
 	options := s.options
 	options.Config = s.reloader.running
 	options.Ready = nil
 	for ctx.Err() == nil {
-		link, predecessor, err := handover.WithinProcess(sockets)
+		link, predecessor, err := handover.WithinProcess(sockets, &s.old.OldProcesses)
 		if err == nil {
 			options.Predecessor = predecessor
 			second := New(options)
-			second.supervisor = s.supervisor
+			second.supervisor, second.process = s.supervisor, s.process
 			result := make(chan error, 1)
-			go func() { result <- second.run(ctx) }()
-			if _, err = s.startSuccessor(ctx, link, start); err == nil {
-				return link, result
+			go func() { result <- second.run(second.process.lifetime) }()
+			var to *successorLink
+			if to, err = s.startSuccessor(ctx, link, start); err == nil {
+				s.process.resumed.Go(func() error { return <-result })
+				return to
 			}
 			link.Close()
 			<-result
@@ -162,7 +182,7 @@ func (s *Server) reopen(ctx context.Context, sockets handover.Sockets, start han
 			_ = syncutil.Sleep(ctx, reopenInterval)
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // reportNotReady lets other replicas take the traffic of a frozen one.
@@ -176,30 +196,55 @@ func (s *Server) reportNotReady(reason string) {
 
 // linger lets a ready successor take over, and serves the remaining requests and tunnels. After
 // replica.restart_drain_timeout, or when the replica stops, it drains them like any shutdown.
-func (s *Server) linger(ctx context.Context, t tasks, link *handover.Link, restart admin.Restart) {
-	defer link.Close()
+func (s *Server) linger(t tasks, to *successorLink, restart admin.Restart) {
+	defer to.Close()
+	following, endFollowing := context.WithCancel(context.Background())
 	s.floating.Detach()
 	t.traffic.stopAndWait("floating IPs")
-	link.Send(handover.Message{TakeOver: &handover.TakeOver{Restart: restart, FloatingIPs: s.floating.Held()}})
-	s.proxy.ReleaseListeners()
-
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	if restart.State == admin.RestartDone { // after a failure, the process stays anyway
-		defer time.AfterFunc(s.cfg.Replica.RestartDrainTimeout, stop).Stop()
+	s.proxy.ReleaseListeners() // first, so that the order counts all connections
+	order := &handover.TakeOver{Restart: restart, FloatingIPs: s.floating.Held()}
+	if to.ready.Adopts {
+		s.concurrency.RequireApproval(following, to.reportSoon)
+		order.OldProcesses = s.old.Release()
+		to.report(handover.Message{TakeOver: order})
+	} else {
+		to.Send(handover.Message{TakeOver: order}) // 0.9.0 overlooks an order that comes with InFlight
 	}
-	following, endFollowing := context.WithCancel(context.Background())
+
+	ctx, stop := context.WithCancel(s.process.lingering)
+	defer stop()
 	var followers sync.WaitGroup
-	followers.Go(func() { s.reportInFlight(following, link) })
-	followers.Go(func() { s.obeySuccessor(following, link, stop) })
+	followers.Go(func() { to.reportUse(following) })
+	followers.Go(func() { to.reportCounters(following) })
+	followers.Go(func() { s.reloader.forwardSignals(following, to.Link) })
 	followers.Go(func() { s.watchClientTrust(following) })
+	followers.Go(func() {
+		s.obeySuccessor(following, to, stop)
+		endFollowing()
+		stop()
+	})
+	s.awaitServing(ctx, to)
 	s.proxy.Linger(ctx)
-	// The successor hears of an earlier process only through this one.
-	s.takeover.await(ctx)
+	s.awaitOldProcesses(ctx) // there are none, unless the successor hears of them only through this process
 	s.drainTraffic(context.Background())
 	endFollowing()
 	followers.Wait()
 	s.stopTraffic(t)
+	to.sendCounters()
+}
+
+// awaitServing waits until the client that has requested the restart has its response. If the successor does not
+// confirm the restart, the client must ask the successor.
+func (s *Server) awaitServing(ctx context.Context, to *successorLink) {
+	if to.ready.Adopts {
+		select {
+		case <-to.serving.Done():
+			return
+		case <-ctx.Done():
+		case <-time.After(servingTimeout):
+		}
+	}
+	s.restarts.announce(s.restarts.Last())
 }
 
 // stopTraffic stops the tasks that stopControlPlane has left.
@@ -211,38 +256,45 @@ func (s *Server) stopTraffic(t tasks) {
 	s.stopLogs(t)
 }
 
-// obeySuccessor carries out the successor's orders. It calls stop if the successor stops.
-func (s *Server) obeySuccessor(ctx context.Context, link *handover.Link, stop func()) {
-	defer stop()
+// obeySuccessor carries out the successor's orders, until it has exited or ctx is canceled. It calls stop if
+// the successor stops.
+func (s *Server) obeySuccessor(ctx context.Context, to *successorLink, stop func()) {
 	for {
-		m, err := link.Receive(ctx)
+		m, err := to.Receive(ctx)
 		if err != nil {
 			return
 		}
 		if m.Stop {
 			stop()
 		}
-		s.obey(link, m)
+		s.obey(to, m)
 	}
 }
 
-func (s *Server) obey(link *handover.Link, m handover.Message) {
+func (s *Server) obey(to *successorLink, m handover.Message) {
 	switch {
+	case m.Serving != nil:
+		s.restarts.announce(*m.Serving)
+		to.confirmServing()
 	case m.State != nil:
 		// A later release's state can be unreadable, and the current one is then the best there is.
 		if state, err := fsm.ReadSnapshot(bytes.NewReader(m.State.Snapshot)); err == nil {
 			s.proxy.Reset(m.State.Index, state)
 		}
-		link.Send(handover.Message{Routes: m.State.Index, InFlight: new(s.proxy.Table().Uses())})
+		to.report(handover.Message{Routes: m.State.Index})
+	case m.Approved != nil:
+		s.concurrency.Approve(m.Approved)
 	case m.ReopenLogs:
 		_ = s.reloader.reopenLogs() // it logs a failure
 	case m.DrainAddress != nil:
 		s.drainAddress(*m.DrainAddress)
 	case len(m.Closings) > 0:
-		s.takeover.send(m)
+		s.old.Send(m)
 		s.proxy.CloseConnections(m.Closings)
 	case m.Admission != nil:
-		s.takeover.send(m)
+		s.old.Send(m)
 		s.followAdmission(m.Admission)
+	case m.ResetTCP:
+		s.proxy.ResetTCPConnections()
 	}
 }

@@ -24,6 +24,7 @@ func (s *Server) registerMetrics() {
 		func() float64 { return float64(s.countDrift()) })
 	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, statusmetrics.Collector(s.statusAndState), s.replica, s.proxy, s.concurrency,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	s.trafficMetrics.MustRegister(s.proxy, s.concurrency)
 	if s.cfg.Metrics.PerWorker {
 		s.registry.MustRegister(healthGauges{s.proxy})
 	}
@@ -37,6 +38,9 @@ func (s *Server) registerMetrics() {
 			Help: "Access log lines that were dropped."}, func() float64 { return float64(s.access.Dropped()) }))
 	}
 }
+
+// gatherer returns the metrics of the replica, which include what its old processes have counted.
+func (s *Server) gatherer() prometheus.Gatherer { return s.old.counters.Include(s.registry) }
 
 func oneIf(b bool) float64 {
 	if b {

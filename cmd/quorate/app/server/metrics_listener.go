@@ -20,7 +20,7 @@ func (s *Server) openMetricsListener() error {
 	s.metricsListener = admin.NewMetricsListener(l, admin.Config{
 		Name:    s.cfg.Replica.Name,
 		Cluster: s.replica.ClusterID,
-		Metrics: s.registry,
+		Metrics: s.gatherer(),
 		Log:     s.log,
 	})
 	s.addresses.Metrics = l.Addr().String()

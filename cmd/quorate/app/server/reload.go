@@ -85,6 +85,39 @@ func (r *reloader) Run(ctx context.Context) error {
 	}
 }
 
+// catchUp repeats the reloads and log rotations that the predecessor has handled since this process has read
+// its configuration. Run must not have started.
+func (r *reloader) catchUp() error {
+	_ = r.reopenOwnLogs() // the files that are open still work
+	conf, err := r.load()
+	if err == nil && len(config.Changed(r.running, conf)) > 0 {
+		_, err = r.reload()
+	}
+	return err
+}
+
+// forwardSignals passes the signals that this process has received since Run has ended, or still receives, to
+// its successor. It returns when ctx is canceled and none is left.
+func (r *reloader) forwardSignals(ctx context.Context, to *handover.Link) {
+	for ctx.Err() == nil || len(r.hup)+len(r.usr1) > 0 {
+		select {
+		case <-r.hup:
+			to.Send(handover.Message{Reload: true})
+		case <-r.usr1:
+			to.Send(handover.Message{ReopenLogs: true})
+		case <-ctx.Done():
+		}
+	}
+}
+
+// raise acts like a signal for one of the reloader's channels.
+func raise(signals chan<- os.Signal) {
+	select {
+	case signals <- nil:
+	default: // one is already pending
+	}
+}
+
 // reloadCertificates applies the TLS files that have changed. It records their digests, so that a later
 // reload of the configuration does not list them as its own changes.
 func (r *reloader) reloadCertificates() {
@@ -247,7 +280,16 @@ func appendUnique(keys []string, key string) []string {
 
 // reopenLogs reopens the log files and logs the result.
 func (r *reloader) reopenLogs() error {
-	r.s.takeover.send(handover.Message{ReopenLogs: true})
+	r.s.old.Send(handover.Message{ReopenLogs: true})
+	err := r.reopenOwnLogs()
+	if err == nil {
+		r.s.log.Info("logs reopened", "log", r.running.Log.Output, "access_log", r.running.AccessLog.Output)
+	}
+	return err
+}
+
+// reopenOwnLogs reopens the log files of this process, and logs a failure.
+func (r *reloader) reopenOwnLogs() error {
 	err := r.s.options.Logs.Reopen()
 	if err != nil {
 		r.s.log.Error("failed to reopen a log file", "output", r.running.Log.Output, "error", err)
@@ -257,9 +299,6 @@ func (r *reloader) reopenLogs() error {
 			err = e
 			r.s.log.Error("failed to reopen a log file", "output", r.running.AccessLog.Output, "error", e)
 		}
-	}
-	if err == nil {
-		r.s.log.Info("logs reopened", "log", r.running.Log.Output, "access_log", r.running.AccessLog.Output)
 	}
 	return err
 }

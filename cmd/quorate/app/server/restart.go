@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -39,8 +41,10 @@ type restarter struct {
 	requests chan struct{}
 	prepared chan *handover.Successor // Server.Run receives the successor whose configuration is valid
 
-	mu   sync.Mutex
-	last admin.Restart
+	mu      sync.Mutex
+	last    admin.Restart
+	result  *admin.Restart        // of the restart that Begin has begun; nil until it is known
+	waiting []func(admin.Restart) // see After
 }
 
 func newRestarter(s *Server) *restarter {
@@ -64,14 +68,25 @@ func (r *restarter) open() {
 	handover.Notify(r.signals)
 }
 
-func (r *restarter) close() { signal.Stop(r.signals) }
+func (r *restarter) close() {
+	signal.Stop(r.signals)
+	r.announce(r.Last())
+}
 
 // Last describes the last restart.
 func (r *restarter) Last() admin.Restart {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	last := r.last
-	last.Remaining = int(r.s.takeover.remaining.Load())
+	return r.last
+}
+
+// Describe is like Last, and adds what the restart has left to do.
+func (r *restarter) Describe() admin.Restart {
+	last := r.Last()
+	last.Remaining = r.s.old.remaining()
+	if last.State == admin.RestartDone {
+		last.IgnoredShared = slices.Sorted(maps.Keys(r.s.sharedKeyDrift()))
+	}
 	return last
 }
 
@@ -79,6 +94,31 @@ func (r *restarter) record(restart admin.Restart) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.last = restart
+}
+
+// After calls f with the result of the restart that has begun last. If this process does not learn the result,
+// the state is still running.
+func (r *restarter) After(f func(admin.Restart)) {
+	r.mu.Lock()
+	result := r.result
+	if result == nil {
+		r.waiting = append(r.waiting, f)
+	}
+	r.mu.Unlock()
+	if result != nil {
+		f(*result)
+	}
+}
+
+// announce passes the result of the current restart to the callers of After.
+func (r *restarter) announce(result admin.Restart) {
+	r.mu.Lock()
+	waiting := r.waiting
+	r.last, r.result, r.waiting = result, &result, nil
+	r.mu.Unlock()
+	for _, f := range waiting {
+		f(result)
+	}
 }
 
 // Begin requests a restart, and returns without waiting for it.
@@ -94,11 +134,12 @@ func (r *restarter) Begin() (admin.Restart, error) {
 		return admin.Restart{}, errors.New("another restart is in progress: wait for it")
 	}
 	r.last = admin.Restart{State: admin.RestartRunning, Started: time.Now().UTC()}
+	r.result = nil
 	r.requests <- struct{}{}
 	return r.last, nil
 }
 
-// fail records and returns the failure of the current restart.
+// fail logs and returns the failure of the current restart.
 func (r *restarter) fail(cause error) admin.Restart {
 	r.s.log.Error("restart failed", "error", cause, "advice", "this process keeps running; correct the cause, and restart again")
 	return admin.Restart{State: admin.RestartFailed, Started: r.Last().Started, Error: strings.ReplaceAll(cause.Error(), "\n", "; ")}
@@ -116,7 +157,7 @@ func (r *restarter) Run(ctx context.Context) error {
 			}
 		case <-r.requests:
 			if err := r.prepare(ctx); err != nil && ctx.Err() == nil {
-				r.record(r.fail(err))
+				r.announce(r.fail(err))
 			}
 		}
 	}
@@ -130,7 +171,7 @@ func (r *restarter) prepare(ctx context.Context) error {
 	if err := s.checkNothingIsLost(); err != nil {
 		return err
 	}
-	next, err := handover.Spawn(s.options.Command, s.sockets.StillOpen(), s.supervisor.Environment(), s.supervisor != nil)
+	next, err := handover.Spawn(s.options.Command, s.sockets.StillOpen(), &s.old.OldProcesses, s.supervisor.Environment(), s.supervisor != nil)
 	if err != nil {
 		return err
 	}

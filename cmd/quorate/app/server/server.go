@@ -7,6 +7,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -108,15 +109,18 @@ type Server struct {
 	sockets  handover.Sockets // all TCP listeners
 	restarts *restarter
 	takeover takeover
+	old      oldProcesses
+	process  *process
 	// During a restart, these replace the reasons why the replica is not ready: for the clients of the old
 	// process, and for the admin port of the new one.
 	frozenReadiness, predecessorReadiness atomic.Pointer[[]string]
 	successorAdmission                    atomic.Pointer[handover.Admission] // nil until a successor has taken over
 
-	addresses      admin.Addresses // listen addresses, except the cluster and gossip ones; see listenAddresses
-	registry       *prometheus.Registry
-	accepting      atomic.Bool // all listeners accept connections
-	stopping       atomic.Bool // a graceful shutdown has started
+	addresses      admin.Addresses      // listen addresses, except the cluster and gossip ones; see listenAddresses
+	registry       *prometheus.Registry // see gatherer
+	trafficMetrics *prometheus.Registry // the part of registry that a successor inherits
+	accepting      atomic.Bool          // all listeners accept connections
+	stopping       atomic.Bool          // a graceful shutdown has started
 	recentSettings sharedsettings.Recent
 	settingsBodies sharedsettings.Bodies
 	hasState       atomic.Bool // the replica has a state to route with, though possibly a stale one
@@ -144,9 +148,12 @@ func New(o Options) *Server {
 	s := &Server{options: o, cfg: o.Config, log: o.Logs.Logger, applyLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
 		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
 		certificates: listenertls.New(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
+	s.trafficMetrics = prometheus.NewRegistry()
 	s.observations = s.newObservations()
 	s.restarts = newRestarter(s)
 	s.takeover.Predecessor = o.Predecessor
+	s.takeover.orders = make(chan *handover.TakeOver, 1)
+	s.old.OnChange, s.old.OnMessage = s.inherit, s.handleOldProcess
 	s.tracer = tracing.New(s.log)
 	s.concurrency = overload.NewApplications(s.log)
 	s.rollouts = s.newRolloutController()
@@ -163,7 +170,11 @@ func New(o Options) *Server {
 func (s *Server) Run(ctx context.Context) error {
 	s.supervisor = hostenv.OpenSupervisor(s.log)
 	s.supervisor.SetMuted(s.options.Predecessor != nil)
-	return s.run(ctx)
+	p := newProcess(ctx)
+	defer p.endLingering()
+	s.process = p
+	err := s.run(ctx)
+	return cmp.Or(err, p.resumed.Wait()) // without s, whose memory can be freed meanwhile
 }
 
 func (s *Server) run(ctx context.Context) (err error) {
@@ -171,6 +182,7 @@ func (s *Server) run(ctx context.Context) (err error) {
 	defer s.reloader.close()
 	s.restarts.open()
 	defer s.restarts.close()
+	defer s.old.Release()
 	if p := s.options.Predecessor; p != nil {
 		defer func() { p.Leave(err) }()
 	}
@@ -192,6 +204,7 @@ func (s *Server) run(ctx context.Context) (err error) {
 		return s.stop(t, err, nil)
 	}
 	t.traffic.run("floating IPs", s.floating.Run)
+	t.control.run("reload", s.reloader.Run) // a successor that can still fail must not confirm a reload
 	t.control.run("restart", s.restarts.Run)
 	s.announceReady()
 	if s.supervisor != nil {
@@ -214,7 +227,7 @@ func (s *Server) run(ctx context.Context) (err error) {
 			if err == nil {
 				return s.handOver(ctx, t, next, sockets)
 			}
-			s.restarts.record(s.restarts.fail(next.Abandon(err)))
+			s.restarts.announce(s.restarts.fail(next.Abandon(err)))
 		}
 	}
 }
@@ -257,7 +270,7 @@ func (s *Server) startTasks(stop context.CancelCauseFunc) tasks {
 	if s.adverts != nil {
 		t.control.run("advertise", s.adverts.Run)
 	}
-	t.control.run("reload", s.reloader.Run)
+	s.startReloadSocket(t.control)
 	if s.gossip != nil {
 		t.control.run("gossip", s.gossip.Run)
 	}
@@ -298,7 +311,9 @@ func (s *Server) open() error {
 	}
 	if p := s.takeover.Predecessor; p != nil {
 		p.Sockets.Close() // those of addresses that the configuration no longer has
-		s.inherit(s.takeover.start.InFlight)
+		s.proxy.Table().InheritEjections(s.takeover.start.Ejections)
+		s.takeover.ended = s.old.Inherit(p, s.takeover.message)
+		s.takeover.message = handover.Message{}
 	}
 	return nil
 }

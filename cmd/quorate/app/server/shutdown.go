@@ -80,11 +80,11 @@ func (s *Server) transferLeadership(ctx context.Context) {
 func (s *Server) drainTraffic(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Replica.DrainTimeout)
 	defer cancel()
-	s.takeover.send(handover.Message{Stop: true})
+	s.old.Send(handover.Message{Stop: true})
 	if err := s.proxy.Drain(ctx); err != nil {
 		s.log.Warn("in-flight requests were aborted", "in_flight", s.proxy.Stats().InFlight, "error", err)
 	}
-	s.takeover.await(ctx)
+	s.awaitOldProcesses(ctx)
 }
 
 // shutdownTimeout returns the maximum duration of a graceful shutdown.

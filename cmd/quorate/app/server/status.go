@@ -55,6 +55,8 @@ func (s *Server) statusInput() *clusterstatus.Input {
 			StartedAt: s.start.UTC(),
 			Ready:     len(s.notReady()) == 0,
 			Addresses: s.listenAddresses(),
+
+			OldProcesses: s.old.describe(),
 		},
 		Config:       s.cfg,
 		LatestConfig: s.latestCfg.Load(),

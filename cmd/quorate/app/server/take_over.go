@@ -16,12 +16,12 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/syncutil"
-	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
 // A process that replaces another one opens its components as usual, but on the predecessor's listeners. It
-// accepts clients only once it is ready. From then on, it counts the predecessor's requests as its own.
+// accepts clients only once it is ready. From the start, it counts the predecessor's requests as its own
+// (old_processes.go).
 
 const (
 	// healthyTimeout is how long a successor has to become as healthy as its predecessor was.
@@ -36,17 +36,18 @@ const (
 	confirmationTimeout = 250 * time.Millisecond
 )
 
-// A takeover is a replica's connection to the process that it has replaced. Its methods do nothing without one.
+// A takeover is a replica's connection to the process that it has replaced. Predecessor is nil without one.
 type takeover struct {
 	*handover.Predecessor
-	start     handover.Start
-	inherited route.Inherited
-	remaining atomic.Int64 // the predecessor's requests
+	message handover.Message // the one with Start, until the components are open
+	start   handover.Start
+	orders  chan *handover.TakeOver // receives at most one
+	ended   <-chan struct{}         // closed after the predecessor's last message
 
-	isSharing atomic.Bool   // the predecessor can still route requests
-	routes    atomic.Uint64 // the index that it has confirmed
-	mu        sync.Mutex    // keeps the states in order
-	sent      uint64        // the index of the last one
+	mayRoute atomic.Bool   // the predecessor can still route requests, unless it has exited
+	routes   atomic.Uint64 // the index that it has confirmed
+	mu       sync.Mutex    // keeps the states in order
+	sent     uint64        // the index of the last one
 }
 
 // awaitStart tells the predecessor that the configuration is valid, and waits until the data directory is free.
@@ -66,8 +67,8 @@ func (s *Server) awaitStart(ctx context.Context) error {
 	if err != nil || m.Start == nil {
 		return fmt.Errorf("the previous process has not handed over: %w", err)
 	}
-	t.start = *m.Start
-	t.isSharing.Store(true)
+	t.message, t.start = m, *m.Start
+	t.mayRoute.Store(true)
 	s.restarts.record(t.start.Restart)
 	s.predecessorReadiness.Store(&t.start.NotReady)
 	return nil
@@ -97,46 +98,55 @@ func (s *Server) listenOrKeep(address string, open func() (handover.Socket, erro
 	return socket, nil
 }
 
-// inherit counts the predecessor's requests.
-func (s *Server) inherit(uses []route.Use) {
-	s.takeover.inherited.Set(s.proxy.Table(), uses, s.proxy.Uptime())
-	var total int64
-	for _, use := range uses {
-		total += use.Requests
-	}
-	s.takeover.remaining.Store(total)
-}
-
 // takeOver waits until this replica is ready, and then takes the clients and the floating IP addresses from
 // its predecessor.
 func (s *Server) takeOver(ctx context.Context, t tasks) error {
-	if s.takeover.Predecessor == nil {
+	from := &s.takeover
+	if from.Predecessor == nil {
 		return nil
 	}
-	orders := make(chan *handover.TakeOver, 2)
-	t.traffic.run("predecessor", func(ctx context.Context) error { return s.followPredecessor(ctx, orders) })
 	t.control.run("state for the predecessor", s.shareState)
+	t.control.run("memory limit", s.shareMemoryLimit)
 	if err := s.awaitHealth(ctx, t); err != nil {
 		return err
 	}
-	s.takeover.Send(handover.Message{Ready: &handover.Ready{Version: s.options.Version}})
-	var order *handover.TakeOver
-	select {
-	case order = <-orders:
-	case <-ctx.Done():
-		return ctx.Err()
+	if from.PID != os.Getpid() { // a process that resumes after a failure keeps its settings
+		if err := s.reloader.catchUp(); err != nil {
+			return err
+		}
+	}
+	from.Send(handover.Message{Ready: &handover.Ready{Version: s.options.Version, Adopts: true}})
+	order, err := from.awaitOrder(ctx)
+	if err != nil {
+		return err
 	}
 	if order != nil {
 		s.floating.Inherit(order.FloatingIPs)
 		s.restarts.record(order.Restart)
-		s.shareAdmission(s.cfg)
 	} else { // it has been killed
-		s.restarts.record(admin.Restart{State: admin.RestartDone, Started: s.takeover.start.Restart.Started, PID: os.Getpid(), Version: s.options.Version})
+		s.restarts.record(admin.Restart{State: admin.RestartDone, Started: from.start.Restart.Started, PID: os.Getpid(), Version: s.options.Version})
 	}
+	s.shareAdmission(s.reloader.running)
 	s.proxy.Resume()
 	s.predecessorReadiness.Store(nil)
 	s.supervisor.SetMuted(false)
+	from.Send(handover.Message{Serving: new(s.restarts.Describe())})
 	return nil
+}
+
+// awaitOrder returns the order to take over, or nil if the predecessor has exited without giving it.
+func (t *takeover) awaitOrder(ctx context.Context) (*handover.TakeOver, error) {
+	select {
+	case order := <-t.orders:
+		return order, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-t.ended:
+	}
+	if len(t.orders) > 0 {
+		return <-t.orders, nil
+	}
+	return nil, nil
 }
 
 // shareState sends each new state to the predecessor, until that routes no more requests. It returns when ctx is canceled.
@@ -146,7 +156,7 @@ func (s *Server) shareState(ctx context.Context) error {
 		if s.predecessorReadiness.Load() != nil {
 			serving = began
 		}
-		if s.catchUp.isDone() {
+		if s.catchUp.isDone() && s.takeover.isSharing() {
 			s.takeover.sendState(s.replica.State())
 		}
 		// A large state is sent less often.
@@ -154,9 +164,22 @@ func (s *Server) shareState(ctx context.Context) error {
 			return err
 		}
 	}
-	s.takeover.isSharing.Store(false)
+	s.takeover.mayRoute.Store(false)
 	<-ctx.Done()
 	return nil
+}
+
+// isSharing reports whether the predecessor needs each new state.
+func (t *takeover) isSharing() bool {
+	if !t.mayRoute.Load() {
+		return false
+	}
+	select {
+	case <-t.Ended():
+		return false
+	default:
+		return true
+	}
 }
 
 // sendState sends a state to the predecessor, unless it has that or a later one.
@@ -175,11 +198,11 @@ func (t *takeover) sendState(a raftnode.Applied) {
 func (s *Server) awaitPredecessor(a raftnode.Applied, e fsm.Entry) {
 	t := &s.takeover
 	endsRequests := func(c fsm.Command) bool { return c.Op == fsm.OpStop || c.Op == fsm.OpRemove || c.Op == fsm.OpHold }
-	if !t.isSharing.Load() || !s.catchUp.isDone() || a.Index <= t.start.Index || !slices.ContainsFunc(e.Commands, endsRequests) {
+	if !t.isSharing() || !s.catchUp.isDone() || a.Index <= t.start.Index || !slices.ContainsFunc(e.Commands, endsRequests) {
 		return
 	}
 	t.sendState(a)
-	for began := time.Now(); t.routes.Load() < a.Index && t.isSharing.Load() && time.Since(began) < confirmationTimeout; {
+	for began := time.Now(); t.routes.Load() < a.Index && t.isSharing() && time.Since(began) < confirmationTimeout; {
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -216,47 +239,9 @@ func (s *Server) awaitHealth(ctx context.Context, t tasks) error {
 	}
 }
 
-// followPredecessor counts the predecessor's requests until it exits, and returns when ctx is canceled.
-// It passes on the order to take over, and then nil for the exit.
-func (s *Server) followPredecessor(ctx context.Context, orders chan<- *handover.TakeOver) error {
-	for {
-		m, err := s.takeover.Receive(ctx)
-		if err != nil {
-			s.inherit(nil)
-			s.takeover.isSharing.Store(false)
-			orders <- nil
-			<-ctx.Done()
-			return nil
-		}
-		if m.InFlight != nil {
-			s.inherit(*m.InFlight)
-			s.takeover.routes.Store(max(m.Routes, s.takeover.routes.Load()))
-		} else if m.TakeOver != nil {
-			orders <- m.TakeOver
-		}
-	}
-}
-
-func (t *takeover) send(m handover.Message) {
-	if t.Predecessor != nil {
-		t.Send(m)
-	}
-}
-
-// await waits until the predecessor has exited, or ctx is done.
-func (t *takeover) await(ctx context.Context) {
-	if t.Predecessor == nil {
-		return
-	}
-	select {
-	case <-t.Ended():
-	case <-ctx.Done():
-	}
-}
-
-// drainAddress carries out a step of a floating IP address's move, in this process and in its predecessor.
+// drainAddress carries out a step of a floating IP address's move, in this process and in the old ones.
 func (s *Server) drainAddress(step handover.DrainAddress) {
-	s.takeover.send(handover.Message{DrainAddress: &step})
+	s.old.Send(handover.Message{DrainAddress: &step})
 	if step.End {
 		s.proxy.EndAddressDrain(step.Address, step.Reset)
 	} else {
