@@ -47,6 +47,7 @@ nfpms:
       - {dst: /usr/share/doc/quorate, type: dir, packager: rpm}
       - {src: "{{ .Env.STAGE }}/deploy/quorate.yaml", dst: /etc/quorate/quorate.yaml, type: config|noreplace}
       - {src: "{{ .Env.STAGE }}/deploy/quorate.logrotate", dst: /etc/logrotate.d/quorate, type: config|noreplace}
+      - {src: "{{ .Env.STAGE }}/deploy/needrestart.conf", dst: /etc/needrestart/conf.d/quorate.conf, type: config|noreplace, packager: deb}
       - {src: "{{ .Env.STAGE }}/deploy/quorate.service", dst: /usr/lib/systemd/system/quorate.service}
       - {src: "{{ .Env.STAGE }}/deploy/quorate.socket", dst: /usr/lib/systemd/system/quorate.socket}
       - {src: "{{ .Env.STAGE }}/deploy/floating-ips.conf", dst: /usr/share/quorate/floating-ips.conf}

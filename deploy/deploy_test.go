@@ -117,3 +117,17 @@ func checkNetworks(t *testing.T, conf *config.Config, remote ...string) {
 		}
 	}
 }
+
+// A process that a restart in place has replaced must neither delay the start after a crash, nor make
+// needrestart restart the unit.
+func TestOldProcessesDoNotDisturbTheUnit(t *testing.T) {
+	for file, line := range map[string]string{
+		"quorate.service":     "\nKillMode=mixed\n",
+		"needrestart.conf":    "\n$nrconf{override_rc}{qr(^quorate\\.service$)} = 0;\n",
+		"../.goreleaser.yaml": `/deploy/needrestart.conf", dst: /etc/needrestart/conf.d/quorate.conf`,
+	} {
+		if !strings.Contains(readFile(t, file), line) {
+			t.Errorf("%s lacks %q", file, line)
+		}
+	}
+}

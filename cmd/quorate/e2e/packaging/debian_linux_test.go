@@ -32,8 +32,8 @@ type debian struct {
 }
 
 // bootstrapDebian returns the archive of a clean system, which it installs once on each host from the
-// host's Debian release and mirror.
-func bootstrapDebian(t *testing.T) (archive string) {
+// host's Debian release and mirror. It also has the given packages.
+func bootstrapDebian(t *testing.T, packages ...string) (archive string) {
 	t.Helper()
 	release, err := exec.Command("sh", "-c", ". /etc/os-release; echo $VERSION_CODENAME").Output()
 	if err != nil {
@@ -44,7 +44,8 @@ func bootstrapDebian(t *testing.T) (archive string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	selection := []string{"--variant=minbase", "--include=systemd,logrotate,sudo", strings.TrimSpace(string(release))}
+	packages = append([]string{"systemd", "logrotate", "sudo"}, packages...)
+	selection := []string{"--variant=minbase", "--include=" + strings.Join(packages, ","), strings.TrimSpace(string(release))}
 	dir, err := buildcache.Dir("debian", fmt.Sprint(selection), func(dir string) error {
 		root := newRootDir(t)
 		args := append(selection, root)

@@ -125,7 +125,7 @@ func testDeb(d *debian, old, next string) {
 	u.stop()
 
 	d.run("apt-get remove -y quorate")
-	kept := regexp.MustCompile(`^(/var/lib/quorate|/var/log/quorate|/etc/quorate|/etc/quorate/quorate.yaml|/etc/logrotate.d/quorate|passwd quorate|group quorate)$|^/var/lib/quorate/`)
+	kept := regexp.MustCompile(`^(/var/lib/quorate|/var/log/quorate|/etc/quorate|/etc/quorate/quorate.yaml|/etc/logrotate.d/quorate|/etc/needrestart(/conf.d(/quorate.conf)?)?|passwd quorate|group quorate)$|^/var/lib/quorate/`)
 	for _, name := range diffSnapshots(before, d.snapshot()) {
 		if !kept.MatchString(name) {
 			t.Errorf("after apt-get remove: %s", name)
