@@ -76,6 +76,7 @@ var Checks = []Check{
 	{"requests", "no request fails on a running replica, even during a graceful shutdown", checkRequests},
 	{"leaderless", "no request fails because there is no leader", checkLeaderless},
 	{"recovery", "a leader is elected within 5 s of each fault, and replicas converge within 10 s at the end", checkRecovery},
+	{"terms", "the Raft term grows by at most 30 in 10 s, and by 2 more for each second of the longest fault", checkTerms},
 	{"convergence", "soon after a fault, every replica sends new sessions to every healthy worker that is neither full nor in another zone, and to no unhealthy one", checkSurveys},
 	{"reports", "in a steady state, status reports an application as unavailable exactly when its clients are not served, and why agrees with real requests", checkReports},
 	{"alarms", "status names an application whose clients get errors for 20 s or no response for 60 s, and reports none as failing without failed requests", checkAlarms},

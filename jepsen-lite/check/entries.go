@@ -14,6 +14,7 @@ import (
 // Entry is a Raft log entry, reduced to what the checkers need.
 type Entry struct {
 	Index    uint64
+	Term     uint64
 	Time     int64 // the leader's clock, in Unix milliseconds
 	Commands []Command
 	Skipped  uint64 // index of an earlier entry that a replica skipped before applying this one, or 0
@@ -61,7 +62,7 @@ func (v interner) intern(s string) string {
 }
 
 func (v interner) newEntry(rec *archive.Record) Entry {
-	e := Entry{Index: rec.Index, Time: rec.Entry.Time, Commands: make([]Command, len(rec.Entry.Commands))}
+	e := Entry{Index: rec.Index, Term: rec.Term, Time: rec.Entry.Time, Commands: make([]Command, len(rec.Entry.Commands))}
 	for i := range rec.Entry.Commands {
 		c := &rec.Entry.Commands[i]
 		var contexts []string

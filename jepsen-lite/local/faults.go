@@ -43,7 +43,8 @@ func faultNamed(name string) (Fault, bool) {
 var slowFaults = []string{"rolling-restart", "change-alias", "cut-gossip", "disk-full", "disk-fails", "disk-hangs", "disk-dies", "power-cut", "flipped-bits", "empty-disk", "old-disk", "clock-jumps",
 	"join", "remove-leader", "more-voters", "crowd-zone", "other-version", "all-checks-fail", "failing-pages", "worker-errors", "bad-canary", "bad-roll", "bad-rollout", "neighbors", "outage", "outage-and-fault", "broken-pages",
 	"cut-site", "restart-in-cut-site", "cut-site-until-expiry", "new-worker-in-cut-site", "replace-worker", "duplicate-worker", "reconfigure-leaderless",
-	"swap-sites", "swap-sites-and-kill", dnsFault, "database-fails", "threads-hang", "storage-stalls", "cut-workers", "restart-in-place"}
+	"swap-sites", "swap-sites-and-kill", dnsFault, "database-fails", "threads-hang", "storage-stalls", "cut-workers", "restart-in-place",
+	"stop-after-restart", "kill-after-restart", "kill-old-process", "stop-without-successor"}
 
 // Short returns the names of the faults that are fast enough to occur repeatedly in a run of a few
 // minutes.

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"net"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -24,6 +27,14 @@ var processFaults = []Fault{
 	{Name: "rolling-restart", Text: "each replica in turn shuts down gracefully and restarts", inject: (*localRunner).rollingRestart},
 	{Name: "restart-in-place", Text: "each replica in turn replaces its process, which excuses no failed request",
 		inject: (*localRunner).restartInPlace, unsupported: requireRestartInPlace},
+	{Name: "stop-after-restart", Text: "a replica restarts in place, and shuts down gracefully while its old process has a client",
+		inject: (*localRunner).stopAfterRestart, unsupported: requireRestartInPlace},
+	{Name: "kill-after-restart", Text: "a replica restarts in place, and is killed while its old process has a client",
+		inject: (*localRunner).killAfterRestart, unsupported: requireRestartInPlace},
+	{Name: "kill-old-process", Text: "a replica restarts in place, and its old process is killed while it has a client",
+		inject: (*localRunner).killOldProcess, unsupported: requireRestartInPlace},
+	{Name: "stop-without-successor", Text: "a follower is killed, and all other replicas then shut down gracefully at the same time",
+		inject: (*localRunner).stopWithoutSuccessor, unsupported: requireOneVersion},
 	{Name: "transfer", Text: "leadership is transferred", inject: (*localRunner).transferLeadership},
 }
 
@@ -224,4 +235,103 @@ func (l *localRunner) restartInPlace(context.Context) (string, error) {
 		}
 	}
 	return "all", nil
+}
+
+// holdConnection starts a request that never ends, which keeps the replica's current process from exiting early.
+func holdConnection(r *localcluster.Replica) (net.Conn, error) {
+	conn, err := net.DialTimeout("tcp", r.Traffic, stepTimeout)
+	if err == nil {
+		fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: localhost\r\n") // a failure shows in the status
+	}
+	return conn, err
+}
+
+// afterRestart restarts a replica in place, and calls the fault while the old process still has a client.
+func afterRestart(ctx context.Context, r *localcluster.Replica, fault func(oldPID int) error) error {
+	old := r.PID()
+	restarted := make(chan error, 1)
+	restart := sync.OnceFunc(func() { go func() { restarted <- r.RestartInPlace() }() })
+	// A restart can wait a minute for a worker, which outlasts the replica's patience with one connection.
+	for isRestarting := true; isRestarting; {
+		if conn, err := holdConnection(r); err == nil { // the status shows whether any has worked
+			defer conn.Close()
+		}
+		restart()
+		select {
+		case err := <-restarted:
+			if err != nil {
+				return err
+			}
+			isRestarting = false
+		case <-time.After(2 * time.Second):
+		}
+	}
+	if isListed, err := hasOldProcess(ctx, r, old); err != nil || !isListed {
+		return errors.Join(fmt.Errorf("the status does not list the old process %d", old), err)
+	}
+	return fault(old)
+}
+
+func hasOldProcess(ctx context.Context, r *localcluster.Replica, pid int) (bool, error) {
+	s, err := r.Status(ctx)
+	return err == nil && slices.ContainsFunc(s.Replica.OldProcesses, func(p admin.OldProcess) bool { return p.PID == pid }), err
+}
+
+func (l *localRunner) stopAfterRestart(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, afterRestart(ctx, r, func(int) error { return l.restartAround(ctx, stopGracefully, l.randomDelay(ctx), r) })
+}
+
+func (l *localRunner) killAfterRestart(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, afterRestart(ctx, r, func(int) error { return l.restartAround(ctx, (*localcluster.Replica).Kill, l.randomDelay(ctx), r) })
+}
+
+func (l *localRunner) killOldProcess(ctx context.Context) (string, error) {
+	r := l.randomReplica()
+	return r.Name, afterRestart(ctx, r, func(pid int) error {
+		// The clients of that process lose their connections, as in a crash of the replica.
+		down := history.Operation{Kind: history.Down, Who: r.Name, Began: time.Now()}
+		if err := r.Process().KillReplaced(pid); err != nil {
+			return err
+		}
+		err := localcluster.Wait(ctx, r.Name+" to notice the exit", func() error {
+			isListed, err := hasOldProcess(ctx, r, pid)
+			if isListed {
+				return errors.New("it still lists the process")
+			}
+			return err
+		})
+		down.Ended = time.Now()
+		l.record.Add(down)
+		return err
+	})
+}
+
+// stopWithoutSuccessor leaves the leader no voter that would keep the leadership.
+func (l *localRunner) stopWithoutSuccessor(ctx context.Context) (string, error) {
+	_, killed, err := l.leaderAndFollower(ctx)
+	if err != nil {
+		return "", err
+	}
+	began := time.Now()
+	errs := make([]error, len(l.cluster.Replicas))
+	if err := killed.Kill(); err != nil {
+		return killed.Name, err
+	}
+	var stopping sync.WaitGroup
+	for i, r := range l.cluster.Replicas {
+		if r == killed {
+			continue
+		}
+		stopping.Go(func() {
+			conn, err := holdConnection(r)
+			if err == nil {
+				defer conn.Close()
+			}
+			errs[i] = errors.Join(err, stopGracefully(r))
+		})
+	}
+	stopping.Wait()
+	return "all", errors.Join(errors.Join(errs...), l.startReplicas(ctx, began, l.cluster.Replicas...))
 }

@@ -24,6 +24,7 @@ type Process struct {
 
 	replacing sync.Mutex // held during Replace
 	killed    atomic.Bool
+	lostFirst atomic.Bool                // KillReplaced has killed the process of cmd, whose exit code therefore means nothing
 	current   atomic.Pointer[os.Process] // that of cmd, or its latest successor
 }
 
@@ -107,7 +108,26 @@ func (p *Process) State() *os.ProcessState {
 }
 
 // Succeeded reports whether the process has exited with 0. A process of Replace has unless it was killed.
-func (p *Process) Succeeded() bool { return p.State().Success() && !p.killed.Load() }
+func (p *Process) Succeeded() bool { return p.exitCode() == 0 && !p.killed.Load() }
+
+func (p *Process) exitCode() int {
+	if p.lostFirst.Load() && !p.Running() {
+		return 0
+	}
+	return p.State().ExitCode()
+}
+
+// KillReplaced sends SIGKILL to the process that Replace has replaced, which must still be running.
+func (p *Process) KillReplaced(pid int) error {
+	if pid == p.cmd.Process.Pid {
+		p.lostFirst.Store(true)
+	}
+	replaced, err := os.FindProcess(pid)
+	if err != nil {
+		return err
+	}
+	return replaced.Kill()
+}
 
 // Signal sends a signal to the process, but not to its group.
 func (p *Process) Signal(s os.Signal) error { return p.current.Load().Signal(s) }
@@ -155,7 +175,7 @@ func (p *Process) Stop(limit time.Duration) error {
 	case <-time.After(limit):
 		return errors.Join(fmt.Errorf("process %d is still running %s after SIGTERM", p.PID(), limit), p.Kill())
 	}
-	if code := p.State().ExitCode(); code != 0 {
+	if code := p.exitCode(); code != 0 {
 		return fmt.Errorf("process %d: exit code %d after SIGTERM", p.PID(), code)
 	}
 	return nil
