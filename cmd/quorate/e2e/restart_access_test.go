@@ -55,11 +55,15 @@ func TestReplacedProcessClosesTheConnectionsOfExcludedClients(t *testing.T) {
 	const section = "traffic.listeners[1].tls."
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, TCP: []string{"db"}, Set: []string{
 		section + "cert_file=" + caFile, section + "key_file=" + key, section + "client_auth=require",
-		section + "client_ca_file=" + caFile, section + "client_crl_file=" + crl,
+		section + "client_ca_file=" + caFile,
 	}})
+	r := c.Replicas[0]
+	const balancer = "balancer: db"
+	file, err := os.ReadFile(r.File)
+	c.Must(err)
+	c.WriteFile(r.File, strings.Replace(string(file), balancer, balancer+", tls: {client_crl_file: '"+crl+"'}", 1))
 	c.WriteFile(crl, string(ca.CRL(soon)))
 	c.StartAll()
-	r := c.Replicas[0]
 	e2ekit.AwaitCLI(t, c, "workers add db1 --balancer db --url tcp://"+startTCPEcho(t), 0)
 	c.AwaitWorkersUp("db1")
 	connect := func(client testcert.Certificate) net.Conn {
@@ -85,7 +89,7 @@ func TestReplacedProcessClosesTheConnectionsOfExcludedClients(t *testing.T) {
 	awaitEnd(revoked)
 	c.Must(echoByte(kept))
 
-	file, err := os.ReadFile(r.File)
+	file, err = os.ReadFile(r.File)
 	c.Must(err)
 	c.WriteFile(crl+".2", string(ca.CRL(soon, carol.Serial())))
 	c.WriteFile(r.File, strings.Replace(string(file), crl, crl+".2", 1))
@@ -93,8 +97,7 @@ func TestReplacedProcessClosesTheConnectionsOfExcludedClients(t *testing.T) {
 	awaitEnd(revokedInNewFile)
 	c.Must(echoByte(kept))
 
-	// The first process learns of the allowlist through the second one.
-	const balancer = "balancer: db"
+	// The first process learns of the allowlist from the third one, which has adopted it.
 	c.WriteFile(r.File, strings.Replace(string(file), balancer, balancer+", allowed_cidrs: [192.0.2.0/24]", 1))
 	c.Must(r.RestartInPlace())
 	awaitEnd(kept)
