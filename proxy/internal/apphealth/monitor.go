@@ -144,6 +144,9 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 		m.members[d.Context] = x
 	}
 	x.Deployment, x.seen = d, now
+	if e := d.Context.TakeEjection(); e != nil {
+		x.tracker.ResumeEjection(now, e.Reason)
+	}
 	x.tracker.Decay(now)
 	x.tracker.Add(now, others, newSessions)
 	x.tracker.NoteAvoidance(x.Context.FailuresWhileAvoided())
