@@ -18,17 +18,16 @@ import (
 
 // settingExceptions gives the reason why a setting, with all keys below it, is not in the workload.
 var settingExceptions = map[string]string{
-	"voters":                         "only the fault more-voters may change it, because it needs more replicas",
-	"floating_ips":                   "real addresses need root; the simulation covers them",
-	"acme":                           "it needs a CA; make check-acme covers it",
-	"rules.auth":                     "it depends on local files or another service, not on the workers",
-	"rules.root":                     "static files depend on local directories, not on the workers",
-	"rules.request_header_files":     "it depends on local files, not on the workers",
-	"rules.index":                    "it requires root",
-	"rules.fallback":                 "it requires root",
-	"rules.precompressed":            "it requires root",
-	"rules.error_page_files":         "the client turns it into error_pages",
-	"applications.health_check.port": "all workers share one host, so they cannot have the same port",
+	"voters":                     "only the fault more-voters may change it, because it needs more replicas",
+	"floating_ips":               "real addresses need root; the simulation covers them",
+	"acme":                       "it needs a CA; make check-acme covers it",
+	"rules.auth":                 "it depends on local files or another service, not on the workers",
+	"rules.root":                 "static files depend on local directories, not on the workers",
+	"rules.request_header_files": "it depends on local files, not on the workers",
+	"rules.index":                "it requires root",
+	"rules.fallback":             "it requires root",
+	"rules.precompressed":        "it requires root",
+	"rules.error_page_files":     "the client turns it into error_pages",
 }
 
 // declaredKeys returns the paths of the keys without subkeys below a section of the configuration.

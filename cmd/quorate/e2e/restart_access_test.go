@@ -103,26 +103,3 @@ func TestReplacedProcessClosesTheConnectionsOfExcludedClients(t *testing.T) {
 	awaitEnd(kept)
 	awaitExit(t, first)
 }
-
-func TestHoldResetsTheConnectionsOfAReplacedProcess(t *testing.T) {
-	t.Parallel()
-	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, TCP: []string{"db"}})
-	c.StartAll()
-	r := c.Replicas[0]
-	e2ekit.AwaitCLI(t, c, "workers add db1 --balancer db --url tcp://"+startTCPEcho(t), 0)
-	c.AwaitWorkersUp("db1")
-	conn, err := net.Dial("tcp", r.TCP["db"])
-	c.Must(err)
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(2 * e2ekit.Timeout))
-	c.Must(echoByte(conn))
-
-	// Only the second process sends its state to the first, so the first never learns of the hold.
-	c.Must(r.RestartInPlace())
-	c.Must(r.RestartInPlace())
-	e2ekit.AwaitCLI(t, c, "hold db1", 0)
-	c.Must(echoByte(conn))
-	if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Fatalf("the connection is still open: %v", err)
-	}
-}

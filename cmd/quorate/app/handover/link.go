@@ -77,12 +77,13 @@ type Report struct {
 
 // Start describes the predecessor at the time when it has given up the data directory.
 type Start struct {
-	Restart   admin.Restart    `json:"restart"`
-	ReplicaID string           `json:"replica_id"`
-	Index     uint64           `json:"index"` // of the state with which it routes
-	InFlight  []route.Use      `json:"in_flight"`
-	Ejections []route.Ejection `json:"ejections,omitempty"`
-	NotReady  []string         `json:"not_ready"`
+	Restart     admin.Restart    `json:"restart"`
+	ReplicaID   string           `json:"replica_id"`
+	Index       uint64           `json:"index"` // of the state with which it routes
+	InFlight    []route.Use      `json:"in_flight"`
+	Ejections   []route.Ejection `json:"ejections,omitempty"`
+	LastResorts []string         `json:"last_resorts,omitempty"` // see route.Table.LastResorts
+	NotReady    []string         `json:"not_ready"`
 	// A successor has failed unless it becomes ready and finds a leader, as far as these fields demand.
 	MustBeReady    bool `json:"must_be_ready"`
 	MustHaveLeader bool `json:"must_have_leader"`

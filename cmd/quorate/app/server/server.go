@@ -312,6 +312,7 @@ func (s *Server) open() error {
 	if p := s.takeover.Predecessor; p != nil {
 		p.Sockets.Close() // those of addresses that the configuration no longer has
 		s.proxy.Table().InheritEjections(s.takeover.start.Ejections)
+		s.proxy.Table().InheritLastResorts(s.takeover.start.LastResorts)
 		s.takeover.ended = s.old.Inherit(p, s.takeover.message)
 		s.takeover.message = handover.Message{}
 	}

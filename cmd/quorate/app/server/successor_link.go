@@ -45,6 +45,7 @@ func newSuccessorLink(s *Server, link *handover.Link) *successorLink {
 func (l *successorLink) sendStart(start handover.Start) {
 	start.InFlight = l.s.proxy.Table().Uses()
 	start.Ejections = l.s.proxy.Table().Ejections()
+	start.LastResorts = l.s.proxy.Table().LastResorts()
 	m := handover.Message{Start: &start}
 	m.Counters, l.totals = l.countersIncrease()
 	l.report(m)
