@@ -76,6 +76,28 @@ func TestHealthyTCPWorkerGetsOnlyTheConnectionsThatSomeoneAsksFor(t *testing.T) 
 	wantCount("a command about the worker", 4)
 }
 
+// A release or a roll asks twice a second, for as long as another replica waits for the worker or the worker must stay ready.
+func TestWaitingForReadinessDoesNotKeepConnectingToAHealthyTCPWorker(t *testing.T) {
+	r := startTCP(t, checkOften)
+	var count atomic.Int64
+	r.addWorker("w1", greetAs("w1"))
+	kill := r.addWorker("w2", countingGreeter("w2", &count))
+	awaitChecks := r.awaitChecks()
+	for range 50 {
+		if why := r.Unready(t.Context(), "w2", "", false); why != "" || !r.Responds(t.Context(), "w2") {
+			t.Fatalf("the worker is not ready: %q", why)
+		}
+	}
+	awaitChecks()
+	if got := count.Load(); got == 0 || got > 11 {
+		t.Errorf("%d connections, want at most a burst", got)
+	}
+
+	kill()
+	r.VerifySubstitutes("w1")
+	testenv.Eventually(t, "a drain of another worker still finds it dead", r.Table().Node("w2").Suspect)
+}
+
 func TestCommandsAndPeersFindADeadIdleTCPWorker(t *testing.T) {
 	for name, ask := range map[string]func(*tcpRig){
 		"command": func(r *tcpRig) { r.VerifySubstitutes("w1") },

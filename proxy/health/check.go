@@ -39,9 +39,11 @@ func (w *Worker) Check(ctx context.Context) error {
 }
 
 // CheckResponse is like Check, but an accepted connection is not enough: the worker must respond.
-// A TCP worker must accept a connection, even if it is passive.
+// A passive worker must accept a connection, unless it is healthy and has just had a burst of these checks.
 func (w *Worker) CheckResponse(ctx context.Context) error {
-	w.tcp.isInDoubt.Store(true)
+	if w.IsPassive() && w.tcp.responseChecks.take(time.Now()) {
+		w.tcp.isInDoubt.Store(true)
+	}
 	previous := w.responded.Load()
 	err := w.Check(ctx)
 	if err == nil && w.responded.Load() == previous {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,7 +14,8 @@ import (
 // a TCP worker therefore pass without connecting, unless its application has connect_check or the worker is in doubt. A
 // doubt lasts until the worker accepts one connection.
 
-// A script can repeat a command in a loop, so Verify connects only once per interval after a burst.
+// A script can repeat a command in a loop, and a command that waits for a worker asks twice a second. They
+// therefore get only one connection per interval after a burst.
 const (
 	verificationBurst    = 10
 	verificationInterval = time.Minute
@@ -21,8 +23,29 @@ const (
 
 // tcpState is the part of a Worker that only TCP workers use.
 type tcpState struct {
-	isInDoubt         atomic.Bool
-	verificationsPaid time.Time // when the whole burst is available again; guarded by Worker.mu
+	isInDoubt atomic.Bool
+
+	// The limits are separate, because a roll verifies each worker during the drains of the others, and
+	// must still be able to check it after its own restart.
+	verifications, responseChecks connectionLimit
+}
+
+// A connectionLimit limits the connections that commands make to a healthy worker.
+type connectionLimit struct {
+	mu   sync.Mutex
+	paid time.Time // when the whole burst is available again
+}
+
+// take reports whether the limit allows another connection, and then counts it.
+func (l *connectionLimit) take(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	debt := max(0, l.paid.Sub(now)) + verificationInterval
+	if debt > verificationBurst*verificationInterval {
+		return false
+	}
+	l.paid = now.Add(debt)
+	return true
 }
 
 // IsPassive reports whether the worker is checked only by its clients' connections while it is healthy.
@@ -53,21 +76,10 @@ func (w *Worker) Doubt() {
 
 // Verify checks a passive worker on which an operator's command relies.
 func (w *Worker) Verify(ctx context.Context) {
-	if w.IsPassive() && w.takeVerification(time.Now()) {
-		_ = w.CheckResponse(ctx) // the result is recorded
+	if w.IsPassive() && w.tcp.verifications.take(time.Now()) {
+		w.tcp.isInDoubt.Store(true)
+		_ = w.Check(ctx) // the result is recorded
 	}
-}
-
-// takeVerification reports whether the limit allows another connection, and then counts it.
-func (w *Worker) takeVerification(now time.Time) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	debt := max(0, w.tcp.verificationsPaid.Sub(now)) + verificationInterval
-	if debt > verificationBurst*verificationInterval {
-		return false
-	}
-	w.tcp.verificationsPaid = now.Add(debt)
-	return true
 }
 
 // probeTCP implements a probe of a TCP worker.
