@@ -39,7 +39,7 @@ func (x *member) recordRole(wasBarred bool, now time.Time) {
 // that has been promoted since x last passed does so at once. Otherwise the two may share a failure, so the grace
 // periods of sessions apply.
 func (x *member) yieldsTo(other *member) bool {
-	if !other.check.probed || !other.check.isClear() || !other.Enabled || !other.Node.Usable() {
+	if !other.check.probed || !other.check.isClear() || !other.Node.Usable() {
 		return false
 	}
 	isSwitchover := x.needsOneWorker() && x.Context.MayBeLastResort() && other.check.promoted.After(x.check.lastPassed)

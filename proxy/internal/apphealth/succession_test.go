@@ -188,6 +188,21 @@ func TestWorkerThatGetsNoConnectionsSupersedesNone(t *testing.T) {
 	})
 }
 
+func TestWorkerWhoseApplicationIsDrainedSupersedesNone(t *testing.T) {
+	runTCP(t, patroni, []string{"db1"}, func(r *tcpRig) {
+		time.Sleep(time.Minute)
+		r.apply(fsm.Command{Op: fsm.OpDrain, By: "ops", Route: "db2", Context: fsm.TCPPath("db")})
+		time.Sleep(2 * time.Second)
+		r.pass("db2")
+		time.Sleep(time.Minute)
+		r.wantRoles("db1", "db3")
+
+		r.apply(fsm.Command{Op: fsm.OpRelease, By: "ops", Route: "db2", Context: fsm.TCPPath("db")})
+		time.Sleep(time.Minute)
+		r.wantRoles("db2", "db1 db3")
+	})
+}
+
 func TestStandbyMustRespondToItsCheck(t *testing.T) {
 	runTCP(t, patroni, []string{"db1"}, func(r *tcpRig) {
 		probe := r.Probe
