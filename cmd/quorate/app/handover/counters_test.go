@@ -83,6 +83,18 @@ func TestEachRequestIsCountedOnceAcrossRestarts(t *testing.T) {
 	third.want("durations[3 7 1] w1[3] up=1")
 }
 
+func TestSeriesThatStartsAgainInAnOldProcessOnlyIncreasesTheSum(t *testing.T) {
+	old, next := newCountingProcess(t, 1), newCountingProcess(t, 1)
+	for range 3 {
+		old.serve("w1", 0)
+	}
+	old.sendTo(next)
+	old.requests.DeleteLabelValues("w1") // the worker is removed, and registers again
+	old.serve("w1", 0)
+	old.sendTo(next)
+	next.want("durations[4 0 4] w1[4] up=1")
+}
+
 func TestInheritedSeriesEndsWithItsSubject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old, next := newCountingProcess(t, 1), newCountingProcess(t, 1)
