@@ -22,6 +22,12 @@ func (x *member) isBarred() bool {
 	return x.Context.Path.IsTCP() && x.check.failure != "" && !x.Context.MayBeLastResort()
 }
 
+// keepsGracePeriod reports whether x is one of several active TCP workers, and has been in service before its first
+// check. After a restart in place, one failed probe would otherwise reset its connections in the old processes.
+func (x *member) keepsGracePeriod() bool {
+	return x.Context.Path.IsTCP() && x.Context.MayBeLastResort() && !x.needsOneWorker()
+}
+
 // recordRole updates the succession of x, whose health check has just had a result.
 func (x *member) recordRole(wasBarred bool, now time.Time) {
 	if !x.check.isClear() {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -250,5 +251,23 @@ func TestSuccessorOfAProcessKnowsWhichWorkerPassedLast(t *testing.T) {
 		r.pass("db1")
 		time.Sleep(2100 * time.Millisecond)
 		r.wantRoles("db1", "db2")
+	})
+}
+
+func TestFirstCheckAfterARestartInPlaceLeavesAnActiveWorkerItsGracePeriod(t *testing.T) {
+	runTCP(t, fsm.Application{HealthCheck: roleCheck}, []string{"db3"}, func(r *tcpRig) {
+		r.Table().InheritLastResorts(databases)
+		probe := r.Probe
+		r.Probe = func(ctx context.Context, d *route.Deployment, h *fsm.HealthCheck) error {
+			if d.Node.Route != "db3" {
+				syncutil.Sleep(ctx, 100*time.Millisecond) // db3 has passed by then
+			}
+			return probe(ctx, d, h)
+		}
+		time.Sleep(5 * time.Second)
+		r.wantRoles("db3", "")
+		r.pass("db1", "db3")
+		time.Sleep(15 * time.Second)
+		r.wantRoles("db1 db3", "db2")
 	})
 }
