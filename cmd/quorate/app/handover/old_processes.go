@@ -87,11 +87,22 @@ func (o *OldProcesses) Inherit(from *Predecessor, start Message) (ended <-chan s
 	return done
 }
 
+// maxSilence is how long an old process keeps its slots without a report. A frozen process would otherwise
+// block an application for good, although the workers have long finished its requests.
+const maxSilence = 2 * time.Second
+
+var errSilent = errors.New("the process sends no reports")
+
 // follow handles the messages of p until its link ends. from is nil unless p is the predecessor.
 func (o *OldProcesses) follow(p *OldProcess, from *Predecessor) {
 	for {
-		m, err := p.link.Receive(context.Background())
-		if err != nil {
+		ctx, cancel := context.WithTimeoutCause(context.Background(), maxSilence, errSilent)
+		m, err := p.link.Receive(ctx)
+		cancel()
+		if err == errSilent {
+			o.change(func() { p.Slots.Holdings = nil })
+			continue
+		} else if err != nil {
 			break
 		}
 		if m.InFlight != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/test/testenv"
@@ -90,4 +91,17 @@ func TestRequestsOfAProcessWithoutReportsAreCounted(t *testing.T) {
 	next.wantRequests(t, 3)
 	old.toSuccessor.Send(Message{InFlight: &[]route.Use{{Requests: 1}}})
 	next.wantRequests(t, 1)
+}
+
+func TestFrozenProcessLosesItsSlotsUntilItReportsAgain(t *testing.T) {
+	old := newGeneration(t)
+	next := old.start(t, Message{Start: new(Start)})
+	report := withRequests(4, Message{})
+	report.Report.Slots = overload.Holdings{"/shop": {Slots: map[string]int{"w1": 4}}}
+	holdsSlots := func() bool { return len(next.List()[0].Slots.Holdings) > 0 }
+	for range 2 {
+		testenv.Eventually(t, "it holds its slots", func() bool { return old.toSuccessor.Send(report) && holdsSlots() })
+		testenv.Eventually(t, "it has lost them", func() bool { return !holdsSlots() })
+		next.wantRequests(t, 4) // a drain still waits for them
+	}
 }
