@@ -48,13 +48,17 @@ func wholeLimit() int64 {
 	return limit + reserved.bytes
 }
 
+// minOwnMemory is enough for a process with little traffic.
+const minOwnMemory = 64 << 20
+
 // ReserveMemory sets Go's soft limit to what the replica's other processes leave of MemoryLimit. This process
-// keeps at least a quarter, because it would otherwise do little but collect garbage.
+// keeps at least a quarter and minOwnMemory, because it would otherwise do little but collect garbage.
 func ReserveMemory(usedByOthers int64) {
 	reserved.Lock()
 	defer reserved.Unlock()
 	if limit := wholeLimit(); limit > 0 {
-		reserved.bytes = min(usedByOthers, limit-limit/4)
+		spare := max(0, limit-max(limit/4, minOwnMemory))
+		reserved.bytes = min(usedByOthers, spare)
 		debug.SetMemoryLimit(limit - reserved.bytes)
 	}
 }

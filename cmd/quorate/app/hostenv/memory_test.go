@@ -33,6 +33,14 @@ func TestProcessesShareTheMemoryLimit(t *testing.T) {
 			t.Errorf("%+v: the process has %d of %d", c, got, MemoryLimit())
 		}
 	}
+	for whole, want := range map[int64]int64{128 << 20: minOwnMemory, 48 << 20: 48 << 20} {
+		debug.SetMemoryLimit(whole)
+		ReserveMemory(1 << 30)
+		if got := debug.SetMemoryLimit(-1); got != want {
+			t.Errorf("the process has %d of %d", got, whole)
+		}
+		ReserveMemory(0)
+	}
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	YieldMemory()
 	if got := debug.SetGCPercent(100); got != replacedGCPercent {
