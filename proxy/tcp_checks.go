@@ -88,6 +88,9 @@ var errUnchecked = errors.New("no worker has passed the health check yet")
 // awaitFirstCheck delays a connection whose worker's role is still unknown, as after a start or with a new health
 // check. It returns a refusal if that takes too long, and otherwise nil.
 func (x *exchange) awaitFirstCheck() *local.Response {
+	if !x.p.table.Load().HasTCPCheck(&x.facts) {
+		return nil
+	}
 	for began := time.Now(); ; time.Sleep(firstCheckInterval) {
 		d := route.Decide(x.p.table.Load(), &x.facts)
 		if d.Node == nil || !d.Context.AwaitsFirstCheck() {

@@ -75,6 +75,15 @@ func (t *Table) TCPContext(n *Node) *Context {
 	return w.entries[0].context
 }
 
+// HasTCPCheck reports whether the application of a connection has workers and a health check.
+func (t *Table) HasTCPCheck(f *Request) bool {
+	if !t.hasApplications {
+		return false
+	}
+	g, _ := t.tcpPaths.get(f.Path.Match)
+	return g != nil && len(g.hostGroups) > 0 && g.hostGroups[0].anyContext().Application().Check().IsEnabled()
+}
+
 // MayBeLastResort reports whether a TCP worker gets connections while no worker passes the health check. It does if it
 // has passed, or has served before there was a check, and no other worker has superseded it since.
 func (c *Context) MayBeLastResort() bool { return c.mayBeLastResort.Load() }
