@@ -3,6 +3,7 @@ package server
 import (
 	"encoding/json"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/raftnode"
 )
@@ -25,5 +26,19 @@ func TestOnlyReplicasThatMayBeRunningKeepTheirSlots(t *testing.T) {
 		if (len(peers) == 1) != c.keeps || (len(latest) == 1) != c.hasAShare {
 			t.Errorf("%s: %d peers keep their slots, and %d count for an equal share", c.name, len(peers), len(latest))
 		}
+	}
+}
+
+func TestPeerKeepsItsSlotsWhileItRestartsInPlace(t *testing.T) {
+	_, earlier := sharingPeers([]raftnode.Member{{ID: "lb2"}}, true, map[string]json.RawMessage{"lb2": []byte(`{"replicas": 3, "restarting": true}`)}, nil)
+	stopped := []raftnode.Member{{ID: "lb2", Stopped: true}}
+	peers, latest := sharingPeers(stopped, true, nil, earlier)
+	if len(peers) != 1 || peers[0].Silent || peers[0].Report.Replicas != 3 {
+		t.Fatalf("during the restart: %+v", peers)
+	}
+	late := latest["lb2"]
+	late.received = time.Now().Add(-maxRestartSilence)
+	if peers, _ := sharingPeers(stopped, true, nil, map[string]claims{"lb2": late}); len(peers) > 0 {
+		t.Errorf("after a restart that has not ended: %+v", peers)
 	}
 }

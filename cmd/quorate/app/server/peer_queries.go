@@ -37,7 +37,7 @@ func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.Ra
 	case topicIdle:
 		return decodeAndCall(body, func(r fsm.JVMRoute) (time.Duration, error) { return s.proxy.Idle(r), nil })
 	case topicClaims:
-		return s.concurrency.Report(), nil
+		return s.ownClaims(), nil
 	case topicDemand:
 		return s.proxy.Table().Locality().Report(time.Now()), nil
 	case topicObservations:

@@ -180,6 +180,7 @@ func (r *restarter) prepare(ctx context.Context) error {
 	if _, err := next.Receive(limited); err != nil {
 		return next.Abandon(err)
 	}
+	s.announceRestartToPeers(ctx)
 	for began := time.Now(); s.proxy.ExpectsWorker() && time.Since(began) < maxOutageWait; {
 		if syncutil.Sleep(ctx, 100*time.Millisecond) != nil {
 			break
