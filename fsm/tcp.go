@@ -3,11 +3,7 @@ package fsm
 import (
 	"slices"
 	"strings"
-	"time"
 )
-
-// TCPHoldGrace is how long the connections of a held TCP worker stay open. It does not affect Apply.
-const TCPHoldGrace = 10 * time.Second
 
 // TypeTCP is the NodeConfig.Type of a worker that receives the connections of TCP listeners, and no requests.
 const TypeTCP = "tcp"

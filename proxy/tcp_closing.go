@@ -4,12 +4,14 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/eligibility"
 )
 
 // A TCP client keeps its connection for as long as it can, so a pool would never leave a worker by itself. The replica
 // therefore resets the connections of a worker that another has superseded, or that is held.
+
+// TCPHoldGrace is how long the connections of a held TCP worker stay open.
+const TCPHoldGrace = 10 * time.Second
 
 // A Closing orders the reset of a TCP worker's connections.
 type Closing struct {
@@ -44,7 +46,7 @@ func (p *Proxy) whyConnectionsEnd(t *target) string {
 	} else {
 		t.heldSince.Store(nil)
 	}
-	if since := t.heldSince.Load(); since != nil && time.Since(*since) >= fsm.TCPHoldGrace {
+	if since := t.heldSince.Load(); since != nil && time.Since(*since) >= TCPHoldGrace {
 		return "the worker is held"
 	}
 	if c := table.TCPContext(t.node); c != nil {

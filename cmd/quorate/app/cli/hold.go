@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/internal/textfile"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/proxy"
 	"github.com/spf13/cobra"
 )
 
@@ -305,11 +306,11 @@ func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 func describeHoldEffect(now admin.Drain) string {
 	switch {
 	case now.Route != "" && now.TCP:
-		return "it receives no new connections, and open ones are reset after " + fsm.TCPHoldGrace.String()
+		return "it receives no new connections, and open ones are reset after " + proxy.TCPHoldGrace.String()
 	case now.Route != "":
 		return "it receives no new requests"
 	case now.TCP:
-		return "new connections are reset, and open ones after " + fsm.TCPHoldGrace.String()
+		return "new connections are reset, and open ones after " + proxy.TCPHoldGrace.String()
 	}
 	return "clients receive 503"
 }
