@@ -122,7 +122,7 @@ type Config struct {
 	ReopenLogs func(context.Context) error
 
 	// Restart begins a restart in place, and LastRestart describes it, also in the new process.
-	// AfterRestart calls a function once, with the result of the restart that has begun last.
+	// AfterRestart calls a function once, with the result of the most recent restart.
 	Restart      func() (Restart, error)
 	AfterRestart func(func(Restart))
 	LastRestart  func() Restart

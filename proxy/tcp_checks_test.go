@@ -128,7 +128,7 @@ func TestConnectCheckSendsThePROXYHeader(t *testing.T) {
 	testenv.Eventually(t, "a check finds the worker dead", r.Table().Node("w1").Suspect)
 }
 
-// startRoleCheck gives the workers a health check that only the primary passes. It tells them apart by their host, so
+// startRoleCheck gives the workers a health check that only the primary passes. It distinguishes them by their host, so
 // it registers w2 again as localhost.
 func (r *tcpRig) startRoleCheck(primary *atomic.Value) {
 	roles := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {

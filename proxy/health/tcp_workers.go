@@ -14,7 +14,7 @@ import (
 // a TCP worker therefore pass without connecting, unless its application has connect_check or the worker is in doubt. A
 // doubt lasts until the worker accepts one connection.
 
-// A script can repeat a command in a loop, and a command that waits for a worker asks twice a second. They
+// A script can repeat a command in a loop, and a command that waits for a worker polls twice a second. They
 // therefore get only one connection per interval after a burst.
 const (
 	verificationBurst    = 10
@@ -103,7 +103,7 @@ func (c *Checker) connectAndClose(ctx context.Context, config *fsm.NodeConfig) e
 	}
 	defer conn.Close()
 	if config.IsTCP() && c.ProxyHeader != nil {
-		_, _ = conn.Write(c.ProxyHeader(config.Balancer, conn)) // the worker has accepted, even if it closes at once
+		_, _ = conn.Write(c.ProxyHeader(config.Balancer, conn)) // the worker has accepted, even if it closes immediately
 	}
 	return nil
 }

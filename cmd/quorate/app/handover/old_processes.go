@@ -88,7 +88,7 @@ func (o *OldProcesses) Inherit(from *Predecessor, start Message) (ended <-chan s
 }
 
 // maxSilence is how long an old process keeps its slots without a report. A frozen process would otherwise
-// block an application for good, although the workers have long finished its requests.
+// block an application indefinitely, although the workers have long finished its requests.
 const maxSilence = 2 * time.Second
 
 var errSilent = errors.New("the process sends no reports")
@@ -191,7 +191,8 @@ func (o *OldProcesses) Release() (released []OldProcess) {
 		p.Unread = p.link.unread
 		released = append(released, *p)
 	}
-	if o.list = nil; len(released) > 0 {
+	o.list = nil
+	if len(released) > 0 {
 		o.OnChange(nil)
 	}
 	return released

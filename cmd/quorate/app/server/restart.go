@@ -96,7 +96,7 @@ func (r *restarter) record(restart admin.Restart) {
 	r.last = restart
 }
 
-// After calls f with the result of the restart that has begun last. If this process does not learn the result,
+// After calls f with the result of the most recent restart. If this process does not receive the result,
 // the state is still running.
 func (r *restarter) After(f func(admin.Restart)) {
 	r.mu.Lock()
@@ -114,7 +114,9 @@ func (r *restarter) After(f func(admin.Restart)) {
 func (r *restarter) announce(result admin.Restart) {
 	r.mu.Lock()
 	waiting := r.waiting
-	r.last, r.result, r.waiting = result, &result, nil
+	r.last = result
+	r.result = &result
+	r.waiting = nil
 	r.mu.Unlock()
 	for _, f := range waiting {
 		f(result)
