@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
@@ -33,21 +34,6 @@ import (
 //
 // The health endpoints are open to every client in an allowed network.
 
-// The roles of tokens. roleNone marks a route that requires no token.
-const (
-	roleNone  = "none"
-	roleView  = "view"
-	roleDrain = "drain"
-	roleAdmin = "admin"
-
-	// roleDeploy reads what roleView can, and changes one balancer. It is not in roleRank, so that it
-	// passes no check that does not name it. See deploy_scope.go.
-	roleDeploy = "deploy"
-)
-
-// roleRank orders the roles. A role includes all permissions of the lower roles.
-var roleRank = map[string]int{roleView: 1, roleDrain: 2, roleAdmin: 3}
-
 // A permission is what a request requires of its token.
 type permission struct {
 	role         string // the lowest role in roleRank that has it
@@ -56,19 +42,19 @@ type permission struct {
 
 // allows reports whether t has the permission that r requires.
 func (t *Token) allows(r *http.Request, need permission) bool {
-	if t.Role != roleDeploy {
-		return roleRank[t.Role] >= roleRank[need.role]
+	if t.Role != api.RoleDeploy {
+		return api.RoleRank[t.Role] >= api.RoleRank[need.role]
 	}
-	isRead := need.role == roleView && !changesState(r) // a dry run needs only the view role too
+	isRead := need.role == api.RoleView && !changesState(r) // a dry run needs only the view role too
 	return isRead || need.admitsDeploy
 }
 
 // readRank returns the rank of the role whose queries t can send.
 func (t *Token) readRank() int {
-	if t.Role == roleDeploy {
-		return roleRank[roleView]
+	if t.Role == api.RoleDeploy {
+		return api.RoleRank[api.RoleView]
 	}
-	return roleRank[t.Role]
+	return api.RoleRank[t.Role]
 }
 
 // userHeader carries the user name in requests from the command line. A web page cannot make a
@@ -136,7 +122,7 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, need permissi
 	if user := r.Header.Get(userHeader); user != "" {
 		return caller{name: user, role: role}, nil
 	}
-	if change || need.role == roleAdmin || s.listensOnLoopback() {
+	if change || need.role == api.RoleAdmin || s.listensOnLoopback() {
 		if err := s.checkHost(r); err != nil {
 			return caller{}, err
 		}
@@ -178,7 +164,7 @@ func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, need per
 	case t.allows(r, need):
 		s.uses.Store(t.Name, time.Now())
 		return caller{name: t.Name, role: t.Role, balancer: t.Balancer, hasToken: true}, nil
-	case t.Role == roleDeploy:
+	case t.Role == api.RoleDeploy:
 		why = "token " + t.Name + " has the deploy role, which can only drain, hold, release, roll and roll out in the balancer " + t.Balancer + "; ask an operator"
 	case t.replicated:
 		why = "token " + t.Name + " has the " + t.Role + " role"
@@ -281,7 +267,7 @@ func (s *Server) lookupToken(token string) (found *Token) {
 	hash := sha256.Sum256([]byte(token))
 	all := *s.tokens.Load()
 	for i := range all {
-		if subtle.ConstantTimeCompare(all[i].Hash[:], hash[:]) == 1 && (found == nil || roleRank[all[i].Role] > roleRank[found.Role]) {
+		if subtle.ConstantTimeCompare(all[i].Hash[:], hash[:]) == 1 && (found == nil || api.RoleRank[all[i].Role] > api.RoleRank[found.Role]) {
 			found = &all[i]
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/test/testenv"
@@ -26,11 +27,13 @@ func TestRevokedTokenCancelsLongResponses(t *testing.T) {
 	f := newFakeCluster(t)
 	s := runServer(t, func(c *Config) {
 		f.wireOperations(c)
-		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, _ appid.ID) Drain { return Drain{Route: string(r), InFlight: 1} }
+		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, _ appid.ID) api.Drain {
+			return api.Drain{Route: string(r), InFlight: 1}
+		}
 		c.Tokens = []Token{tokenOf("gone", "drain"), tokenOf("lowered", "admin"), tokenOf("kept", "drain")}
-		c.Events = func(ctx context.Context, _ Since) (iter.Seq[Event], error) {
-			return func(yield func(Event) bool) {
-				if yield(Event{}) {
+		c.Events = func(ctx context.Context, _ api.Since) (iter.Seq[api.Event], error) {
+			return func(yield func(api.Event) bool) {
+				if yield(api.Event{}) {
 					<-ctx.Done()
 				}
 			}, nil

@@ -4,27 +4,9 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 )
-
-// Restored is the response to POST /api/v1/restore. It lists the changes to the state.
-type Restored struct {
-	Index   uint64   `json:"index"`   // the log index of the change; 0 if nothing was changed
-	Changes []string `json:"changes"` // one line for each difference: `+ app-3 …` (added), `~ app-1 …` (changed) or `- app-9` (removed)
-	// Skipped lists the parts of the backup that [cannot be restored](backup.md#incomplete-restores),
-	// each with the reason.
-	Skipped     []string `json:"skipped"`
-	Diff        string   `json:"diff"`        // the change of the shared settings, as a unified diff of YAML with secrets masked
-	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
-	// Impact lists the [applications](sites.md#naming-an-application) that the change makes unavailable.
-	Impact []string `json:"impact,omitempty"`
-}
-
-// RestoreRequest is the request to restore a backup.
-type RestoreRequest struct {
-	DryRun bool   `query:"dry_run" json:"-"`
-	Backup []byte `body:"application/octet-stream" json:"-" required:"true"` // the file from `quorate backup`
-}
 
 func (s *Server) getBackup(c *call, _ *endpoint.None) (endpoint.None, error) {
 	if !c.user.hasToken && !isMarked(c.request) && !isFromSettingsPage(c.request) {
@@ -45,9 +27,9 @@ func (s *Server) getBackup(c *call, _ *endpoint.None) (endpoint.None, error) {
 	return endpoint.None{}, nil
 }
 
-func (s *Server) restoreBackup(c *call, q *RestoreRequest) (Restored, error) {
+func (s *Server) restoreBackup(c *call, q *api.RestoreRequest) (api.Restored, error) {
 	result, err := s.cfg.Operate.Restore(c.ctx, c.request.Body, c.user.name, c.source(), q.DryRun)
-	if _, refused := errors.AsType[*Refused](err); refused {
+	if _, refused := errors.AsType[*api.Refused](err); refused {
 		return result, endpoint.WithCode(err, endpoint.IncompleteRestore)
 	}
 	if err != nil {

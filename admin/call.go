@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -35,7 +36,7 @@ type call struct {
 type handler[Q, R any] func(c *call, q *Q) (R, error)
 
 // A validator is a request that can be checked without the state.
-type validator interface{ validate() error }
+type validator interface{ Validate() error }
 
 // serve returns the route of an endpoint. It decodes and validates the request, calls the handler
 // and encodes the result.
@@ -78,7 +79,7 @@ func (c *call) decode(q any) error {
 		return err
 	}
 	if v, ok := q.(validator); ok {
-		return v.validate()
+		return v.Validate()
 	}
 	return nil
 }
@@ -87,7 +88,7 @@ func (c *call) decode(q any) error {
 func decodeBody(from io.Reader, q any) error {
 	body, err := io.ReadAll(from)
 	if err != nil {
-		return InvalidRequestError{Err: err}
+		return api.InvalidRequestError{Err: err}
 	}
 	if endpoint.SetRawBody(q, body) {
 		return nil
@@ -113,7 +114,7 @@ func (c *call) begin() (err error) {
 }
 
 func (c *call) startTimeout() {
-	ctx, cancel := context.WithTimeout(c.request.Context(), cmp.Or(c.spec.Timeout, commandTimeout))
+	ctx, cancel := context.WithTimeout(c.request.Context(), cmp.Or(c.spec.Timeout, api.CommandTimeout))
 	context.AfterFunc(ctx, cancel)
 	c.ctx = ctx
 }
@@ -175,7 +176,7 @@ func (c *call) propose(reason string, commands ...fsm.Command) (index uint64, er
 	if err := c.checkScope(commands...); err != nil {
 		return 0, err
 	}
-	if c.user.role == roleDeploy {
+	if c.user.role == api.RoleDeploy {
 		c.server.deployMu.Lock()
 		defer c.server.deployMu.Unlock()
 		if err := c.checkShare(commands); err != nil {
@@ -189,7 +190,7 @@ func (c *call) propose(reason string, commands ...fsm.Command) (index uint64, er
 		command.Source = c.source()
 		command.By = c.user.name
 		command.Reason = reason
-		if c.user.role == roleDeploy {
+		if c.user.role == api.RoleDeploy {
 			c.state.MarkForTeam(&command)
 		}
 		var result fsm.Result

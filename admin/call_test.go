@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -98,16 +99,16 @@ func TestErrorsOfCallbacksGetACode(t *testing.T) {
 		want endpoint.Error
 	}{
 		{cause, endpoint.Error{Code: "unavailable", Summary: "not available"}},
-		{InvalidRequestError{Field: "at", Err: cause}, endpoint.Error{Code: "invalid_request", Summary: "bad request", Field: "at"}},
-		{InvalidRequestError{Field: "shared", Err: endpoint.WithCode(cause, endpoint.MaskedSecret)}, endpoint.Error{Code: "masked_secret", Summary: "bad request", Field: "shared"}},
-		{&Refused{Detail: "cause", Hint: "wait"}, endpoint.Error{Code: "refused", Summary: "refused", Hint: "wait"}},
-		{fmt.Errorf("%w", &Refused{Detail: "cause", Unknown: true}), endpoint.Error{Code: "not_found", Summary: "not found"}},
-		{endpoint.WithCode(&Refused{Detail: "cause"}, endpoint.SettingsChanged), endpoint.Error{Code: "settings_changed", Summary: "refused"}},
+		{api.InvalidRequestError{Field: "at", Err: cause}, endpoint.Error{Code: "invalid_request", Summary: "bad request", Field: "at"}},
+		{api.InvalidRequestError{Field: "shared", Err: endpoint.WithCode(cause, endpoint.MaskedSecret)}, endpoint.Error{Code: "masked_secret", Summary: "bad request", Field: "shared"}},
+		{&api.Refused{Detail: "cause", Hint: "wait"}, endpoint.Error{Code: "refused", Summary: "refused", Hint: "wait"}},
+		{fmt.Errorf("%w", &api.Refused{Detail: "cause", Unknown: true}), endpoint.Error{Code: "not_found", Summary: "not found"}},
+		{endpoint.WithCode(&api.Refused{Detail: "cause"}, endpoint.SettingsChanged), endpoint.Error{Code: "settings_changed", Summary: "refused"}},
 		{endpoint.WithCode(cause, endpoint.OutcomeUnknown), endpoint.Error{Code: "outcome_unknown", Summary: "not agreed"}},
 		{tooEarlyError{cause}, endpoint.Error{Code: "before_history", Summary: "history not readable", Earliest: "812"}},
 	} {
 		c.want.Detail = "cause"
-		wantEqual(t, reflect.TypeOf(c.err).String(), *errorResponse(c.err), c.want)
+		wantEqual(t, reflect.TypeOf(c.err).String(), *api.ErrorResponse(c.err), c.want)
 	}
 }
 
@@ -212,9 +213,11 @@ func (w *deadlineRecorder) SetReadDeadline(deadline time.Time) error {
 func TestOnlyLongResponsesLiftTheReadTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newTestAPI(t, func(c *Config) {
-			c.Events = func(context.Context, Since) (iter.Seq[Event], error) { return func(func(Event) bool) {}, nil }
+			c.Events = func(context.Context, api.Since) (iter.Seq[api.Event], error) {
+				return func(func(api.Event) bool) {}, nil
+			}
 		})
-		drain := serve(a.Server, DrainApplication, a.changeApplication(fsm.OpDrain))
+		drain := serve(a.Server, api.DrainApplication, a.changeApplication(fsm.OpDrain))
 		record := func(context.Context, time.Duration) ([]byte, error) { return nil, nil }
 		for _, c := range []struct {
 			route route
@@ -223,8 +226,8 @@ func TestOnlyLongResponsesLiftTheReadTimeout(t *testing.T) {
 		}{
 			{drain, `{"context": "/api"}`, nil},
 			{drain, `{"context": "/api", "timeout": 1}`, []time.Time{{}}},
-			{serve(a.Server, StreamEvents, a.streamEvents), "", []time.Time{{}}},
-			{serve(a.Server, GetCPUProfile, recordProfile(record)), "", []time.Time{{}}},
+			{serve(a.Server, api.StreamEvents, a.streamEvents), "", []time.Time{{}}},
+			{serve(a.Server, api.GetCPUProfile, recordProfile(record)), "", []time.Time{{}}},
 		} {
 			w := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}
 			c.route.handler(w, httptest.NewRequestWithContext(t.Context(), c.route.endpoint.Method, "http://localhost/", strings.NewReader(c.body)))
@@ -249,7 +252,7 @@ func TestOnlyMembersChangeBeforeTheAutomaticRaise(t *testing.T) {
 	s := startFullServer(t, func(c *Config) {
 		old := newClusterAt(t, fsm.MinSchema-1).state()
 		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return old, nil }
-		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &Refused{Detail: obstacle} }
+		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &api.Refused{Detail: obstacle} }
 	})
 	var allowed []string
 	for _, e := range allEndpoints(t) {

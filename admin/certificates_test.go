@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -25,7 +26,7 @@ func newACMEAPI(t *testing.T, records ...fsm.ACMERecord) *testAPI {
 func TestRenewalKeepsAHealthyOrder(t *testing.T) {
 	a := newACMEAPI(t, fsm.ACMERecord{Host: acmeHost, RenewAt: 9000, OrderURL: "order"})
 	r := a.call("POST /api/v1/certificates/B%C3%BCcher.example./renew", "")
-	wantBody(r, CertificateRenewal{Host: acmeHost, Index: 7})
+	wantBody(r, api.CertificateRenewal{Host: acmeHost, Index: 7})
 	wantEqual(t, "commands", len(r.commands), 1)
 	wantEqual(t, "the record", a.cluster.state().ACMERecord(acmeHost), fsm.ACMERecord{Host: acmeHost, Revision: 2, OrderURL: "order"})
 }

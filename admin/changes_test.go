@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -40,7 +41,7 @@ func (f *fakeCluster) addOutage(t *testing.T, path fsm.Path, alias string) {
 }
 
 func TestEveryChangeRecordsItsAuthorAndAValidReason(t *testing.T) {
-	longest := strings.Repeat("x", maxReason)
+	longest := strings.Repeat("x", api.MaxReason)
 	for request, fields := range changesWithReason {
 		a := newAPIForChanges(t)
 		a.call(request, `{`+fields+`"reason": "two\nlines"}`).wantRejected(400, "reason")
@@ -83,7 +84,7 @@ func TestWeightMustBeInRange(t *testing.T) {
 		a.call(request, body).wantRejected(400, "percent")
 	}
 	for body, percent := range map[string]int{`{"percent": 0}`: 0, `{"percent": 1000}`: 1000} {
-		wantBody(a.call(request, body), WeightResult{Index: 7, Route: "app-1", Percent: percent, Unconfirmed: unconfirmed})
+		wantBody(a.call(request, body), api.WeightResult{Index: 7, Route: "app-1", Percent: percent, Unconfirmed: unconfirmed})
 		wantEqual(t, "the stored weight", a.cluster.state().WeightOf("app-1"), percent)
 	}
 }
@@ -104,7 +105,7 @@ func TestForgettingEndsTheOutageOfAPath(t *testing.T) {
 	a.cluster.addOutage(t, "/slash/", "localhost")
 	for given, path := range map[string]string{"/gone/": "/gone", "/slash/": "/slash/"} {
 		r := a.call("POST /api/v1/contexts/forget", `{"context": "`+given+`", "alias": "localhost"}`)
-		wantBody(r, Forgotten{Index: 7, Context: path, Unconfirmed: unconfirmed})
+		wantBody(r, api.Forgotten{Index: 7, Context: path, Unconfirmed: unconfirmed})
 	}
 	wantEqual(t, "outages", len(a.cluster.state().Outages()), 0)
 }
@@ -139,6 +140,6 @@ func TestOnlyRememberedHostsCanBeForgotten(t *testing.T) {
 	a.call(request, `{"hosts": []}`).wantRejected(400, "hosts")
 	a.call(request, `{"hosts": ["a.example", "c.example"]}`).wantRejected(404, "hosts")
 	wantBody(a.call(request, `{"hosts": ["B.example", "a.example", "b.example"]}`),
-		ForgottenHosts{Index: 7, Hosts: []string{"a.example", "b.example"}, Unconfirmed: unconfirmed})
+		api.ForgottenHosts{Index: 7, Hosts: []string{"a.example", "b.example"}, Unconfirmed: unconfirmed})
 	wantEqual(t, "a.example is remembered", a.cluster.state().HasHost("a.example"), false)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -19,9 +20,9 @@ func newDeployAPI(t *testing.T) *testAPI {
 		}
 	})
 	return f.openAPI(t, func(c *Config) {
-		c.Roll = func(*fsm.Roll) Roll { return Roll{} }
+		c.Roll = func(*fsm.Roll) api.Roll { return api.Roll{} }
 		c.Tokens = []Token{
-			tokenOf("admin", roleAdmin),
+			tokenOf("admin", api.RoleAdmin),
 			deployToken("prod-ci", "prod"),
 			deployToken("prod-cd", "prod"),
 			deployToken("stage-ci", "stage"),
@@ -223,9 +224,9 @@ func TestOnlyADeployTokenHasABalancer(t *testing.T) {
 	add := func(name, role, balancer string) reply {
 		return a.callAs("admin", "POST /api/v1/tokens", fmt.Sprintf(`{"name": %q, "role": %q, "balancer": %q}`, name, role, balancer))
 	}
-	add("ci", roleDeploy, "").wantRejected(400, "balancer")
-	add("ci", roleDeploy, "a,b").wantRejected(400, "balancer")
-	add("ci", roleDrain, "prod").wantRejected(400, "balancer")
+	add("ci", api.RoleDeploy, "").wantRejected(400, "balancer")
+	add("ci", api.RoleDeploy, "a,b").wantRejected(400, "balancer")
+	add("ci", api.RoleDrain, "prod").wantRejected(400, "balancer")
 
 	a.cluster.editSettings(t, func(s *fsm.Settings) {
 		s.Sites = []fsm.Site{{Hosts: []string{"new.example"}, Path: "/", Balancer: "planned"}}
@@ -235,7 +236,7 @@ func TestOnlyADeployTokenHasABalancer(t *testing.T) {
 		"planned": "",
 		"prdo":    "no worker or site has the balancer prdo yet; check its spelling with `quorate workers`",
 	} {
-		wantEqual(t, balancer, decodeReply[TokenChange](add(balancer, roleDeploy, balancer), 200).Warning, warning)
+		wantEqual(t, balancer, decodeReply[api.TokenChange](add(balancer, api.RoleDeploy, balancer), 200).Warning, warning)
 	}
-	wantEqual(t, "no balancer", decodeReply[TokenChange](add("ci", roleDrain, ""), 200).Warning, "")
+	wantEqual(t, "no balancer", decodeReply[api.TokenChange](add("ci", api.RoleDrain, ""), 200).Warning, "")
 }

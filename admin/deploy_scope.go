@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -17,7 +18,7 @@ import (
 
 // checkScope returns an error if the caller has the deploy role, and a command is not within its balancer.
 func (c *call) checkScope(commands ...fsm.Command) error {
-	if c.user.role != roleDeploy {
+	if c.user.role != api.RoleDeploy {
 		return nil
 	}
 	scope := deployScope{state: c.state, balancer: c.user.balancer, fileTokens: c.server.fileTokens()}

@@ -13,13 +13,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/test/testenv"
 )
 
 func deployToken(name, balancer string) Token {
-	token := tokenOf(name, roleDeploy)
+	token := tokenOf(name, api.RoleDeploy)
 	token.Balancer = balancer
 	return token
 }
@@ -58,7 +59,7 @@ func TestProposeRefusesCommandsBeyondTheBalancer(t *testing.T) {
 	s := runServer(t, f.wireOperations)
 	balancer := f.state().Node("app-1").Config.Balancer
 	c := &call{server: s, request: httptest.NewRequest("POST", "/", nil), ctx: t.Context(), state: f.state(),
-		user: caller{name: "ci", role: roleDeploy, balancer: balancer}}
+		user: caller{name: "ci", role: api.RoleDeploy, balancer: balancer}}
 	before := len(f.commands())
 	own := fsm.Command{Op: fsm.OpDrain, Route: "app-1"}
 	for want, command := range map[string]fsm.Command{
@@ -78,15 +79,15 @@ func TestProposeRefusesCommandsBeyondTheBalancer(t *testing.T) {
 func TestRevokedDeployTokenEndsItsEventStream(t *testing.T) {
 	s := runServer(t, func(c *Config) {
 		c.Tokens = []Token{deployToken("ci", "shop")}
-		c.Events = func(ctx context.Context, _ Since) (iter.Seq[Event], error) {
-			return func(yield func(Event) bool) {
-				if yield(Event{}) {
+		c.Events = func(ctx context.Context, _ api.Since) (iter.Seq[api.Event], error) {
+			return func(yield func(api.Event) bool) {
+				if yield(api.Event{}) {
 					<-ctx.Done()
 				}
 			}, nil
 		}
 	})
-	request, _ := http.NewRequest("GET", "http://"+s.Addr().String()+StreamEvents.Path, nil)
+	request, _ := http.NewRequest("GET", "http://"+s.Addr().String()+api.StreamEvents.Path, nil)
 	request.Close = true
 	request.Header.Set("Authorization", "Bearer ci")
 	client := http.Client{Timeout: testenv.Timeout}
@@ -95,7 +96,7 @@ func TestRevokedDeployTokenEndsItsEventStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if err := s.SetTokens([]Token{tokenOf("ops", roleAdmin)}); err != nil {
+	if err := s.SetTokens([]Token{tokenOf("ops", api.RoleAdmin)}); err != nil {
 		t.Fatal(err)
 	}
 	if rest, err := io.ReadAll(response.Body); err != nil || !strings.Contains(string(rest), errTokenRevoked.Error()) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -33,7 +34,7 @@ func TestDeployTokenTakesAtMostHalfOfWhatOthersLeave(t *testing.T) {
 				return err
 			}
 			fill := func(balancer string, share int) {
-				team := caller{name: "ci", role: roleDeploy, balancer: balancer}
+				team := caller{name: "ci", role: api.RoleDeploy, balancer: balancer}
 				for range share {
 					if err := propose(team, balancer); err != nil {
 						t.Fatal(err)
@@ -43,7 +44,7 @@ func TestDeployTokenTakesAtMostHalfOfWhatOthersLeave(t *testing.T) {
 			}
 			fill("prod", c.first)
 			fill("stage", c.second)
-			if err := propose(caller{name: "admin", role: roleAdmin}, "prod"); err != nil {
+			if err := propose(caller{name: "admin", role: api.RoleAdmin}, "prod"); err != nil {
 				t.Errorf("the operator: %v", err)
 			}
 			// A balancer that is above its share can still do what takes no more of it.

@@ -7,12 +7,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
-func (s *Server) runDoctor(c *call, _ *endpoint.None) (Findings, error) {
+func (s *Server) runDoctor(c *call, _ *endpoint.None) (api.Findings, error) {
 	findings := s.cfg.Doctor(c.request.Context())
-	return Findings{findings}, c.reauthorize() // the checks take up to half a minute
+	return api.Findings{findings}, c.reauthorize() // the checks take up to half a minute
 }
 
 // getBundle streams a support bundle. On failure it aborts the connection, so that the client can

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -27,37 +28,37 @@ func TestGeneratedDocumentationIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api, err := apidoc.Load(apidoc.Source{
-		Root: "..", Package: reflect.TypeFor[Server]().PkgPath(), Endpoints: allEndpoints(t),
+	docs, err := apidoc.Load(apidoc.Source{
+		Root: "..", Package: reflect.TypeFor[api.Status]().PkgPath(), Endpoints: allEndpoints(t),
 		Names: map[reflect.Type]string{
-			reflect.TypeFor[TrafficHistory]():     "TrafficHistory",
-			reflect.TypeFor[History]():            "History",
-			reflect.TypeFor[Happening]():          "HistoryItem",
-			reflect.TypeFor[Self]():               "ThisReplica",
-			reflect.TypeFor[WorkerSums]():         "WorkerSummary",
-			reflect.TypeFor[ReplicaHour]():        "ReplicaTraffic",
-			reflect.TypeFor[WorkerHour]():         "WorkerTraffic",
-			reflect.TypeFor[Added]():              "AddedWorker",
-			reflect.TypeFor[Dropped]():            "RemovedWorker",
-			reflect.TypeFor[Removed]():            "RemovedReplica",
-			reflect.TypeFor[Settings]():           "SettingsResult",
-			reflect.TypeFor[SharedKeys]():         "SharedSettings",
-			reflect.TypeFor[SharedKey]():          "SharedSetting",
-			reflect.TypeFor[Moment]():             "PointInTime",
-			reflect.TypeFor[Forgotten]():          "ForgottenOutage",
-			reflect.TypeFor[Missing]():            "MissingNames",
-			reflect.TypeFor[Formed]():             "FormedCluster",
-			reflect.TypeFor[Restored]():           "RestoreResult",
-			reflect.TypeFor[Finalized]():          "FinalizeResult",
-			reflect.TypeFor[Why]():                "RoutingDecision",
-			reflect.TypeFor[Step]():               "RoutingStep",
-			reflect.TypeFor[DrainClient]():        "DrainClient",
+			reflect.TypeFor[api.TrafficHistory](): "TrafficHistory",
+			reflect.TypeFor[api.History]():        "History",
+			reflect.TypeFor[api.Happening]():      "HistoryItem",
+			reflect.TypeFor[api.Self]():           "ThisReplica",
+			reflect.TypeFor[api.WorkerSums]():     "WorkerSummary",
+			reflect.TypeFor[api.ReplicaHour]():    "ReplicaTraffic",
+			reflect.TypeFor[api.WorkerHour]():     "WorkerTraffic",
+			reflect.TypeFor[api.Added]():          "AddedWorker",
+			reflect.TypeFor[api.Dropped]():        "RemovedWorker",
+			reflect.TypeFor[api.Removed]():        "RemovedReplica",
+			reflect.TypeFor[api.Settings]():       "SettingsResult",
+			reflect.TypeFor[api.SharedKeys]():     "SharedSettings",
+			reflect.TypeFor[api.SharedKey]():      "SharedSetting",
+			reflect.TypeFor[api.Moment]():         "PointInTime",
+			reflect.TypeFor[api.Forgotten]():      "ForgottenOutage",
+			reflect.TypeFor[api.Missing]():        "MissingNames",
+			reflect.TypeFor[api.Formed]():         "FormedCluster",
+			reflect.TypeFor[api.Restored]():       "RestoreResult",
+			reflect.TypeFor[api.Finalized]():      "FinalizeResult",
+			reflect.TypeFor[api.Why]():            "RoutingDecision",
+			reflect.TypeFor[api.Step]():           "RoutingStep",
+			reflect.TypeFor[api.DrainClient]():    "DrainClient",
 			reflect.TypeFor[overload.Usage]():     "ConcurrencyUsage",
 			reflect.TypeFor[requestlog.Result]():  "RequestList",
 			reflect.TypeFor[requestlog.Request](): "RequestRecord",
 			reflect.TypeFor[requestlog.Missing](): "MissingReplica",
 		},
-		BodySchemas: map[string]map[string]any{ChangeSettings.Name: settings},
+		BodySchemas: map[string]map[string]any{api.ChangeSettings.Name: settings},
 		CommonInRequests: map[string]string{
 			"dry_run": "Only reports what would change",
 			"reason":  "One line of text for the history",
@@ -66,13 +67,13 @@ func TestGeneratedDocumentationIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	description, err := api.OpenAPI()
+	description, err := docs.OpenAPI()
 	if err != nil {
 		t.Fatal(err)
 	}
 	golden.File(t, "openapi.json", description)
 	golden.Section(t, "../docs/api.md", "<!-- error codes, generated from internal/endpoint -->", apidoc.ErrorCodes())
-	golden.Section(t, "../docs/api.md", "<!-- reference, generated from admin/endpoints.go -->", api.Reference())
+	golden.Section(t, "../docs/api.md", "<!-- reference, generated from admin/api/endpoints.go -->", docs.Reference())
 }
 
 func TestDescriptionIsServedWithoutAToken(t *testing.T) {
@@ -122,7 +123,7 @@ func TestDescriptionHasTheSharedSettingsWithoutDefaults(t *testing.T) {
 	description := decodeReply[struct {
 		Paths map[string]map[string]struct{ RequestBody json.RawMessage }
 	}](newTestAPI(t, withTokens).call("GET /api/v1/openapi.json", ""), 200)
-	body := string(description.Paths[ChangeSettings.Path]["post"].RequestBody)
+	body := string(description.Paths[api.ChangeSettings.Path]["post"].RequestBody)
 	for key, want := range map[string]bool{`"no_context_status":`: true, `"path_prefix":`: true, `"data_dir":`: false, `"default":`: false} {
 		wantEqual(t, key, strings.Contains(body, key), want)
 	}

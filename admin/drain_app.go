@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -28,15 +29,15 @@ func appHoldOf(st *fsm.State, id appid.ID) (found *fsm.AppHold) {
 }
 
 // checkAppChange returns an error unless a change on all workers is valid, and names an application.
-func checkAppChange(st *fsm.State, op fsm.Op, q *IntentRequest) error {
-	id := q.application()
+func checkAppChange(st *fsm.State, op fsm.Op, q *api.IntentRequest) error {
+	id := q.Selector()
 	switch {
 	case id.Path == "":
-		return errNoContextPath(q.Context)
+		return api.NoContextPathError(q.Context)
 	case id.Path.IsTCP() && q.Page != "":
-		return invalidField("page", "%s receives connections, which cannot be shown a page: omit it", id.Path)
+		return api.InvalidField("page", "%s receives connections, which cannot be shown a page: omit it", id.Path)
 	case len(q.Page) > fsm.MaxPage:
-		return invalidField("page", "the maintenance page is %d bytes long; the limit is %d bytes", len(q.Page), fsm.MaxPage)
+		return api.InvalidField("page", "the maintenance page is %d bytes long; the limit is %d bytes", len(q.Page), fsm.MaxPage)
 	case op == fsm.OpRelease:
 		return checkAppRelease(st, id)
 	case appHoldOf(st, id) != nil || appid.Exists(st, id):
@@ -65,8 +66,8 @@ func checkAppRelease(st *fsm.State, id appid.ID) error {
 }
 
 // checkOneApplication returns an error if a change on all workers has no host, and would affect several sites.
-func checkOneApplication(st *fsm.State, op fsm.Op, q *IntentRequest) error {
-	id := q.application()
+func checkOneApplication(st *fsm.State, op fsm.Op, q *api.IntentRequest) error {
+	id := q.Selector()
 	if id.Host != "" || q.AllNames || appHoldOf(st, id) != nil {
 		return nil
 	}
@@ -106,8 +107,8 @@ func endedBy(st *fsm.State, id appid.ID) []appid.ID {
 }
 
 // appCommands builds the commands for a request that checkAppChange has accepted. The first is for its own selector.
-func appCommands(st *fsm.State, op fsm.Op, q *IntentRequest) []fsm.Command {
-	id := q.application()
+func appCommands(st *fsm.State, op fsm.Op, q *api.IntentRequest) []fsm.Command {
+	id := q.Selector()
 	c := fsm.Command{Op: op, Alias: id.Host, Context: id.Path}
 	var further []fsm.Command
 	if op == fsm.OpRelease {
@@ -119,7 +120,7 @@ func appCommands(st *fsm.State, op fsm.Op, q *IntentRequest) []fsm.Command {
 		return append([]fsm.Command{c}, further...)
 	}
 
-	q.keepEarlier(st, &c)
+	keepEarlier(q, st, &c)
 	c.Page = q.Page
 	if old := appHoldOf(st, id); old != nil { // the request may repeat a drain, or follow it with a hold
 		c.Page = cmp.Or(q.Page, old.Page)
@@ -147,7 +148,7 @@ func namesOfHold(st *fsm.State, id appid.ID) (own, foreign []string) {
 }
 
 // setNames sets the host names that the drain or hold of an application covers, and those that it leaves out.
-func (d *Drain) setNames(st *fsm.State, id appid.ID) {
+func setNames(d *api.Drain, st *fsm.State, id appid.ID) {
 	if id.Host == "" {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -92,8 +93,8 @@ func TestChangeOfAnApplicationIncludesTheHoldsOfEarlierSchemas(t *testing.T) {
 		"a hold beside a final slash": {10, []fsm.Command{hold("", "/shop/")}, fsm.OpHold, "/shop/", "[HOLD /shop []]"},
 		"a release of a final slash":  {10, []fsm.Command{hold("", "/gone/")}, fsm.OpRelease, "/gone/", "[RELEASE /gone [] RELEASE /gone/ []]"},
 	} {
-		st, q := stateOfShop(t, c.schema, c.earlier...), &IntentRequest{Context: c.context}
-		if err := q.resolve(st, "", c.op); err != nil {
+		st, q := stateOfShop(t, c.schema, c.earlier...), &api.IntentRequest{Context: c.context}
+		if err := resolveIntent(q, st, "", c.op); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		var got []string

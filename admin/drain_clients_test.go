@@ -5,18 +5,19 @@ import (
 	"crypto/sha256"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
 
 func TestDrainClientsRequireDrainRole(t *testing.T) {
-	roles := []string{roleView, roleDrain, roleAdmin}
+	roles := []string{api.RoleView, api.RoleDrain, api.RoleAdmin}
 	url := newFakeCluster(t).startAPI(t, func(c *Config) {
 		for _, role := range roles {
 			c.Tokens = append(c.Tokens, Token{Name: role, Role: role, Hash: sha256.Sum256([]byte(role))})
 		}
-		c.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) Drain {
-			return Drain{Clients: []DrainClient{{Address: "203.0.113.77"}}}
+		c.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) api.Drain {
+			return api.Drain{Clients: []api.DrainClient{{Address: "203.0.113.77"}}}
 		}
 	})
 	for path, method := range map[string]string{
@@ -24,7 +25,7 @@ func TestDrainClientsRequireDrainRole(t *testing.T) {
 	} {
 		for _, role := range roles {
 			code, got := sendChange(t, method, url+"/api/v1/"+path, "", "Authorization", "Bearer "+role)
-			if code != 200 || (got["clients"] == nil) != (role == roleView) {
+			if code != 200 || (got["clients"] == nil) != (role == api.RoleView) {
 				t.Errorf("%s %s as %s: %d %v", method, path, role, code, got)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -76,11 +77,11 @@ func TestChangeSourceUsesTokenName(t *testing.T) {
 
 func TestGetSettingsReturnsSharedKeys(t *testing.T) {
 	url := startServer(t, func(c *Config) {
-		c.Settings = func(at string, _ fsm.Disclosure) (SharedKeys, error) {
+		c.Settings = func(at string, _ fsm.Disclosure) (api.SharedKeys, error) {
 			if at == "never" {
-				return SharedKeys{}, InvalidRequestError{Field: "at", Err: errors.New("no moment")}
+				return api.SharedKeys{}, api.InvalidRequestError{Field: "at", Err: errors.New("no moment")}
 			}
-			return SharedKeys{Index: 7, Keys: []SharedKey{{Key: "shared.voters", Value: "3", Default: "auto", Takes: "auto or 1, 3, 5, 7", Meaning: "Replicas that vote"}}}, nil
+			return api.SharedKeys{Index: 7, Keys: []api.SharedKey{{Key: "shared.voters", Value: "3", Default: "auto", Takes: "auto or 1, 3, 5, 7", Meaning: "Replicas that vote"}}}, nil
 		}
 	}) + "/api/v1/settings"
 	const want = `{"index":7,"keys":[{"key":"shared.voters","value":"3","default":"auto","takes":"auto or 1, 3, 5, 7","meaning":"Replicas that vote"}]}` + "\n"
@@ -109,9 +110,9 @@ func TestResponsesNameTheImpactOfTheirChange(t *testing.T) {
 	impact := []string{"/shop"}
 	a := newSettingsAPI(t)
 	a.cfg.Impact = func(_, _ *fsm.State) []string { return impact }
-	wantEqual(t, "settings", decodeReply[Settings](a.call("POST /api/v1/settings", "410"), 200).Impact, impact)
+	wantEqual(t, "settings", decodeReply[api.Settings](a.call("POST /api/v1/settings", "410"), 200).Impact, impact)
 	for action, want := range map[string][]string{"drain": impact, "hold": impact, "release": nil} {
-		wantEqual(t, action, decodeReply[Drain](a.call("POST /api/v1/workers/app-1/"+action+"?dry_run=true", ""), 200).Impact, want)
+		wantEqual(t, action, decodeReply[api.Drain](a.call("POST /api/v1/workers/app-1/"+action+"?dry_run=true", ""), 200).Impact, want)
 	}
-	wantBody(a.call("DELETE /api/v1/workers/app-1", ""), Dropped{Index: 7, Route: "app-1", Impact: impact, Unconfirmed: unconfirmed})
+	wantBody(a.call("DELETE /api/v1/workers/app-1", ""), api.Dropped{Index: 7, Route: "app-1", Impact: impact, Unconfirmed: unconfirmed})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
@@ -54,14 +55,14 @@ func TestKeepAppliesOnlyToTheWithdrawalOfAWorker(t *testing.T) {
 
 func TestDryRunAsksWhatTheSelectedWorkersLeaveUnserved(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) Drain { return Drain{} }
+		c.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { return api.Drain{} }
 		c.UnservedWithout = func(worker, path, alias string, others ...string) []string {
 			return []string{fmt.Sprintf("%s %s %s %s", worker, path, alias, others)}
 		}
 	})
 	const body = `{"context": "/shop", "alias": "localhost", "without": ["app-2"]}`
-	wantBody(a.call("POST /api/v1/workers/app-1/drain?dry_run=true", body), Drain{Unserved: []string{"app-1 /shop localhost [app-2]"}})
-	wantBody(a.call("POST /api/v1/contexts/drain?dry_run=true", body), Drain{Names: []string{"localhost"}})
+	wantBody(a.call("POST /api/v1/workers/app-1/drain?dry_run=true", body), api.Drain{Unserved: []string{"app-1 /shop localhost [app-2]"}})
+	wantBody(a.call("POST /api/v1/contexts/drain?dry_run=true", body), api.Drain{Names: []string{"localhost"}})
 }
 
 func TestRefusalOfKeepNamesAWayOut(t *testing.T) {

@@ -8,26 +8,27 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
 
 func TestChangeRequestAcceptsOnlyValuesInRange(t *testing.T) {
 	for _, c := range []struct {
-		request IntentRequest
+		request api.IntentRequest
 		invalid string
 	}{
-		{IntentRequest{}, ""},
-		{IntentRequest{Context: "/shop", Alias: "localhost", Keep: maxKeep, Timeout: maxWait, Idle: maxWait}, ""},
-		{IntentRequest{Alias: "localhost"}, "context"},
-		{IntentRequest{Keep: -1}, "keep"},
-		{IntentRequest{Keep: maxKeep + 1}, "keep"},
-		{IntentRequest{Timeout: -0.1}, "timeout"},
-		{IntentRequest{Timeout: maxWait + 1}, "timeout"},
-		{IntentRequest{Idle: -0.1}, "idle"},
-		{IntentRequest{Idle: maxWait + 1}, "idle"},
+		{api.IntentRequest{}, ""},
+		{api.IntentRequest{Context: "/shop", Alias: "localhost", Keep: api.MaxKeep, Timeout: api.MaxWait, Idle: api.MaxWait}, ""},
+		{api.IntentRequest{Alias: "localhost"}, "context"},
+		{api.IntentRequest{Keep: -1}, "keep"},
+		{api.IntentRequest{Keep: api.MaxKeep + 1}, "keep"},
+		{api.IntentRequest{Timeout: -0.1}, "timeout"},
+		{api.IntentRequest{Timeout: api.MaxWait + 1}, "timeout"},
+		{api.IntentRequest{Idle: -0.1}, "idle"},
+		{api.IntentRequest{Idle: api.MaxWait + 1}, "idle"},
 	} {
-		if field := invalidFieldOf(t, c.request.validate()); field != c.invalid {
+		if field := invalidFieldOf(t, c.request.Validate()); field != c.invalid {
 			t.Errorf("%+v: the invalid field is %q, want %q", c.request, field, c.invalid)
 		}
 	}
@@ -44,17 +45,17 @@ func TestDrainRespondsWhenIdleOrAtItsTimeout(t *testing.T) {
 		{"drain", `{"timeout": 30, "idle": 5}`, 0, 5 * time.Second},
 		{"drain", `{"timeout": 30, "idle": 5}`, 1, 30 * time.Second},
 		{"drain", `{"timeout": 2.5, "idle": 5}`, 0, 2500 * time.Millisecond},
-		{"drain", `{"timeout": 300}`, 0, DrainedAfter},
+		{"drain", `{"timeout": 300}`, 0, api.DrainedAfter},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			a := newTestAPI(t, func(cfg *Config) {
-				cfg.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) Drain {
-					return Drain{InFlight: c.inFlight, Idle: time.Since(began).Seconds()}
+				cfg.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) api.Drain {
+					return api.Drain{InFlight: c.inFlight, Idle: time.Since(began).Seconds()}
 				}
 			})
 			r := a.call("POST /api/v1/workers/app-1/"+c.action, c.body)
-			wantBody(r, Drain{InFlight: c.inFlight, Idle: c.want.Seconds()})
+			wantBody(r, api.Drain{InFlight: c.inFlight, Idle: c.want.Seconds()})
 		})
 	}
 }
@@ -138,24 +139,24 @@ func TestNameWithReplacementCharacterPrefersAnExactMatch(t *testing.T) {
 }
 
 func TestActiveClientsHaveStreamsOrRecentRequests(t *testing.T) {
-	recent, streaming := DrainClient{Idle: 59.9}, DrainClient{Idle: 600, Streams: 1}
-	d := Drain{Clients: []DrainClient{recent, {Idle: 60}, streaming}}
-	wantEqual(t, "active clients", d.ActiveClients(time.Minute), []DrainClient{recent, streaming})
+	recent, streaming := api.DrainClient{Idle: 59.9}, api.DrainClient{Idle: 600, Streams: 1}
+	d := api.Drain{Clients: []api.DrainClient{recent, {Idle: 60}, streaming}}
+	wantEqual(t, "active clients", d.ActiveClients(time.Minute), []api.DrainClient{recent, streaming})
 }
 
 func TestKnownNamesAreLimitedToTen(t *testing.T) {
 	names := strings.Fields("a b c d e f g h i j k")
-	wantEqual(t, "none", ThereAre("nothing", nil), "nothing")
-	wantEqual(t, "ten", ThereAre("", names[:10]), "known names: a, b, c, d, e, f, g, h, i, j")
-	wantEqual(t, "eleven", ThereAre("", names), "known names: a, b, c, d, e, f, g, h, i, j and more")
+	wantEqual(t, "none", api.ThereAre("nothing", nil), "nothing")
+	wantEqual(t, "ten", api.ThereAre("", names[:10]), "known names: a, b, c, d, e, f, g, h, i, j")
+	wantEqual(t, "eleven", api.ThereAre("", names), "known names: a, b, c, d, e, f, g, h, i, j and more")
 }
 
 func TestSessionsAreDescribedWithTheirUncertainty(t *testing.T) {
-	exact, rough := DrainSessions{Count: 1, Timeout: 1800}, DrainSessions{Count: 12, Timeout: 60, Estimated: true, Partial: true}
+	exact, rough := api.DrainSessions{Count: 1, Timeout: 1800}, api.DrainSessions{Count: 12, Timeout: 60, Estimated: true, Partial: true}
 	wantEqual(t, "exact", exact.String(), "1 session seen within the session timeout (30m)")
 	wantEqual(t, "rough", rough.String(), "about 12 sessions seen within the session timeout (1m; partial count)")
 
-	wantEqual(t, "the warning after the timeout", Drain{Idle: 1800, Sessions: &exact}.SessionWarning(time.Second), "")
+	wantEqual(t, "the warning after the timeout", api.Drain{Idle: 1800, Sessions: &exact}.SessionWarning(time.Second), "")
 }
 
 func TestUnknownTargetIsAnsweredWithTheKnownNames(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/test/testenv"
@@ -39,8 +40,8 @@ func (f *fakeCluster) wireOperations(c *Config) {
 		return res, 7, err
 	}
 	o.Unconfirmed = func(context.Context, uint64) []string { return []string{"lb3"} }
-	o.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) Drain {
-		return Drain{Route: string(r), Context: string(id.Path), Idle: time.Since(began).Seconds()}
+	o.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) api.Drain {
+		return api.Drain{Route: string(r), Context: string(id.Path), Idle: time.Since(began).Seconds()}
 	}
 	o.Fixed.Together = func(ctx context.Context, commands []fsm.Command, dry bool) (index uint64, err error) {
 		for _, command := range commands {
@@ -220,6 +221,6 @@ func TestWorkerWithInvalidUTF8NameCanBeRemoved(t *testing.T) {
 }
 
 func TestDrainIsNotOverDuringAPartition(t *testing.T) {
-	wantEqual(t, "without a partition", Drain{}.Over(0), true)
-	wantEqual(t, "with one", Drain{Partitioned: []string{"lb2"}}.Over(0), false)
+	wantEqual(t, "without a partition", api.Drain{}.Over(0), true)
+	wantEqual(t, "with one", api.Drain{Partitioned: []string{"lb2"}}.Over(0), false)
 }

@@ -9,13 +9,15 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestEventStreamHasIDsOnlyForLogEntries(t *testing.T) {
-	caughtUp := Event{}
+	caughtUp := api.Event{}
 	a := newTestAPI(t, func(c *Config) {
-		c.Events = func(context.Context, Since) (iter.Seq[Event], error) {
-			return slices.Values([]Event{{Index: 5}, caughtUp, {Index: 5, Position: -1}, caughtUp, caughtUp}), nil
+		c.Events = func(context.Context, api.Since) (iter.Seq[api.Event], error) {
+			return slices.Values([]api.Event{{Index: 5}, caughtUp, {Index: 5, Position: -1}, caughtUp, caughtUp}), nil
 		}
 	})
 	text := a.call("GET /api/v1/events", "").wantStatus(200).Body.String()
@@ -26,10 +28,10 @@ func TestEventStreamHasIDsOnlyForLogEntries(t *testing.T) {
 func TestEventStreamSaysThatTheReplicaStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newTestAPI(t, func(c *Config) {
-			c.Events = func(ctx context.Context, _ Since) (iter.Seq[Event], error) {
-				return func(yield func(Event) bool) {
+			c.Events = func(ctx context.Context, _ api.Since) (iter.Seq[api.Event], error) {
+				return func(yield func(api.Event) bool) {
 					<-ctx.Done()
-					if yield(Event{Index: 5}) {
+					if yield(api.Event{Index: 5}) {
 						t.Error("the stream asks for more events after its end")
 					}
 				}, nil
@@ -39,7 +41,7 @@ func TestEventStreamSaysThatTheReplicaStops(t *testing.T) {
 		if err := a.http.Shutdown(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		wantEqual(t, "the stream", <-stream, ": "+StreamStops+"\n\n")
+		wantEqual(t, "the stream", <-stream, ": "+api.StreamStops+"\n\n")
 	})
 }
 
@@ -50,29 +52,29 @@ func (disconnectedWriter) Write([]byte) (int, error) { return 0, errors.New("bro
 
 func TestEventStreamEndsWhenAWriteFails(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Events = func(context.Context, Since) (iter.Seq[Event], error) {
-			return func(yield func(Event) bool) {
-				if yield(Event{Index: 5}) {
+		c.Events = func(context.Context, api.Since) (iter.Seq[api.Event], error) {
+			return func(yield func(api.Event) bool) {
+				if yield(api.Event{Index: 5}) {
 					t.Error("the stream asks for more events")
 				}
 			}, nil
 		}
 	})
-	serve(a.Server, StreamEvents, a.streamEvents).handler(disconnectedWriter{httptest.NewRecorder()}, httptest.NewRequest("GET", "/api/v1/events", nil))
+	serve(a.Server, api.StreamEvents, a.streamEvents).handler(disconnectedWriter{httptest.NewRecorder()}, httptest.NewRequest("GET", "/api/v1/events", nil))
 }
 
 func TestEventStreamFollowsByDefaultAndNamesTheStartOfTheHistory(t *testing.T) {
-	var asked Since
+	var asked api.Since
 	a := newTestAPI(t, func(c *Config) {
-		c.HistoryStart = func() *Moment { return &Moment{Index: 812} }
-		c.Events = func(_ context.Context, since Since) (iter.Seq[Event], error) {
+		c.HistoryStart = func() *api.Moment { return &api.Moment{Index: 812} }
+		c.Events = func(_ context.Context, since api.Since) (iter.Seq[api.Event], error) {
 			asked = since
-			return func(func(Event) bool) {}, nil
+			return func(func(api.Event) bool) {}, nil
 		}
 	})
 	for query, follows := range map[string]bool{"": true, "?follow=true": true, "?follow=false": false} {
 		r := a.call("GET /api/v1/events"+query, "").wantStatus(200)
-		wantEqual(t, "the query "+query, asked, Since{Follow: follows})
+		wantEqual(t, "the query "+query, asked, api.Since{Follow: follows})
 		wantContains(t, r.Header().Get("History-Start"), `"index":812`)
 	}
 }

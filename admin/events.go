@@ -7,68 +7,20 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
-	"time"
+
+	"github.com/quorate/quorate/admin/api"
 )
-
-// Event is one effect of a command in the history. GET /api/v1/events streams events as server-sent
-// events.
-type Event struct {
-	Index   uint64    `json:"index"`          // the index of the Raft log entry
-	Term    uint64    `json:"term"`           // the Raft term of that entry
-	Time    time.Time `json:"time"`           // when the event occurred
-	Replica string    `json:"replica"`        // the replica that received the change
-	Source  string    `json:"source"`         // the sender: an IP address, `cli:USER`, `console:USER`, `api:…`, `manager:…` or `system`
-	Op      string    `json:"op"`             // the [operation](#event-operations)
-	Route   string    `json:"route"`          // the worker that the event concerns, if any
-	Context string    `json:"context"`        // the context path that it concerns, if any
-	Alias   string    `json:"alias"`          // the host name that it concerns, if any
-	Detail  string    `json:"detail"`         // what changed, such as `load -1 -> 50`
-	Hash    string    `json:"hash"`           // the hash of the state after the whole log entry was applied
-	Peer    string    `json:"peer,omitempty"` // the replica that the event concerns
-
-	Code     string `json:"code,omitempty"`     // the problem code of a `PROBLEM` or `SOLVED`, or the message of an `OVERRIDE` or `SETTLED`
-	Flapping bool   `json:"flapping,omitempty"` // the observed condition comes and goes, and its further changes are omitted
-
-	Position int `json:"-"` // zero-based position within the log entry; -1 if the event is not in the Raft log
-
-	Refused bool   `json:"-"` // the command was refused and changed nothing
-	Reason  string `json:"-"` // the reason that an operator gave
-	Brief   string `json:"-"` // optional short form of Detail that does not repeat the operation
-}
-
-// Since specifies where an event stream starts and what it includes.
-type Since struct {
-	Moment string // log index or time at which to start, unparsed; empty means now
-	ID     string // INDEX.POSITION of the last event received; overrides Moment
-	Follow bool   // keep the stream open for new events
-	Seen   bool   // include local observations, which are not in the Raft log
-}
-
-// StreamStops is the text of the server-sent events comment that ends a stream when the replica
-// shuts down.
-const StreamStops = "this replica stops"
-
-// EventsRequest selects the events of a stream.
-type EventsRequest struct {
-	Since  string `query:"since" json:"-"`  // the point in time to start from; by default, only new events are sent
-	Follow *bool  `query:"follow" json:"-"` // if false, the stream ends after the past events
-	// Seen includes [observations](replay.md#what-the-history-contains), such as leader changes: those of this
-	// replica, and those of another for the times when it was not running.
-	Seen bool `query:"seen" json:"-"`
-
-	LastEventID string `header:"Last-Event-ID" json:"-"` // resumes a stream after the event with this `id`
-}
 
 // streamEvents streams events as they are applied, until the client disconnects or the server shuts
 // down.
-func (s *Server) streamEvents(c *call, q *EventsRequest) (Event, error) {
+func (s *Server) streamEvents(c *call, q *api.EventsRequest) (api.Event, error) {
 	ctx, cancel := context.WithCancel(c.request.Context())
 	defer cancel()
 	defer context.AfterFunc(s.streams, cancel)()
 
-	events, err := s.cfg.Events(ctx, Since{Moment: q.Since, ID: q.LastEventID, Follow: q.Follow == nil || *q.Follow, Seen: q.Seen})
+	events, err := s.cfg.Events(ctx, api.Since{Moment: q.Since, ID: q.LastEventID, Follow: q.Follow == nil || *q.Follow, Seen: q.Seen})
 	if err != nil {
-		return Event{}, historyError(err)
+		return api.Event{}, historyError(err)
 	}
 	c.allowLongResponse()
 	w := c.response
@@ -77,7 +29,7 @@ func (s *Server) streamEvents(c *call, q *EventsRequest) (Event, error) {
 	s.setHistoryStart(w.Header())
 	w.WriteHeader(http.StatusOK)
 	if c.request.Method == http.MethodHead {
-		return Event{}, nil
+		return api.Event{}, nil
 	}
 	writeEvents(ctx, w, events)
 	// If the server ends the stream, it sends the reason as a final SSE comment.
@@ -85,9 +37,9 @@ func (s *Server) streamEvents(c *call, q *EventsRequest) (Event, error) {
 	case context.Cause(c.request.Context()) == errTokenRevoked:
 		fmt.Fprintf(w, ": %v\n\n", errTokenRevoked)
 	case s.streams.Err() != nil:
-		fmt.Fprintf(w, ": %s\n\n", StreamStops)
+		fmt.Fprintf(w, ": %s\n\n", api.StreamStops)
 	}
-	return Event{}, nil
+	return api.Event{}, nil
 }
 
 // setHistoryStart tells the client where the history starts, if earlier entries are missing. An
@@ -101,7 +53,7 @@ func (s *Server) setHistoryStart(headers http.Header) {
 }
 
 // writeEvents writes server-sent events until they end, ctx is done or a write fails.
-func writeEvents(ctx context.Context, w http.ResponseWriter, events iter.Seq[Event]) {
+func writeEvents(ctx context.Context, w http.ResponseWriter, events iter.Seq[api.Event]) {
 	var err error
 	control := http.NewResponseController(w)
 	control.Flush() // finding the first event in a long history can take longer than clients wait for the headers

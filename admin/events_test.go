@@ -12,20 +12,22 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestEventsAreStreamed(t *testing.T) {
-	var asked []Since
+	var asked []api.Since
 	more := make(chan struct{})
 	url := startServer(t, func(c *Config) {
-		c.Events = func(ctx context.Context, since Since) (iter.Seq[Event], error) {
+		c.Events = func(ctx context.Context, since api.Since) (iter.Seq[api.Event], error) {
 			if since.Moment == "never" {
-				return nil, InvalidRequestError{Field: "since", Err: errors.New("no moment")}
+				return nil, api.InvalidRequestError{Field: "since", Err: errors.New("no moment")}
 			}
 			asked = append(asked, since)
-			return func(yield func(Event) bool) {
-				yield(Event{Index: 8412, Position: 1, Time: time.Unix(0, 0).UTC(), Op: "STATUS", Detail: "load 94 -> -1"})
-				for since.Follow && yield(Event{}) {
+			return func(yield func(api.Event) bool) {
+				yield(api.Event{Index: 8412, Position: 1, Time: time.Unix(0, 0).UTC(), Op: "STATUS", Detail: "load 94 -> -1"})
+				for since.Follow && yield(api.Event{}) {
 					select {
 					case <-more:
 					case <-ctx.Done():
@@ -75,7 +77,7 @@ func TestEventsAreStreamed(t *testing.T) {
 	if got.String() != one+":\n\n" {
 		t.Errorf("%q", got.String())
 	}
-	want := []Since{{Moment: "14:05"}, {ID: "8411.0", Follow: true}}
+	want := []api.Since{{Moment: "14:05"}, {ID: "8411.0", Follow: true}}
 	if len(asked) != 2 || asked[0] != want[0] || asked[1] != want[1] {
 		t.Errorf("asked %+v, want %+v", asked, want)
 	}
@@ -83,12 +85,12 @@ func TestEventsAreStreamed(t *testing.T) {
 
 func TestWhyReturnsExplanation(t *testing.T) {
 	url := startServer(t, func(c *Config) {
-		c.Why = func(q WhyRequest) (Why, error) {
+		c.Why = func(q api.WhyRequest) (api.Why, error) {
 			if q.At != "" {
-				return Why{}, errors.New("no archive")
+				return api.Why{}, errors.New("no archive")
 			}
 			status := 404
-			return Why{Index: 7, Steps: []Step{{Step: q.Host, Detail: q.Path + " " + strings.Join(q.Cookies, "; ")}}, Status: &status}, nil
+			return api.Why{Index: 7, Steps: []api.Step{{Step: q.Host, Detail: q.Path + " " + strings.Join(q.Cookies, "; ")}}, Status: &status}, nil
 		}
 	})
 	const want = `{"index":7,"steps":[{"step":"shop.example","detail":"/a?b=c d=e; f=g"}],"worker":"","status":404}` + "\n"
@@ -102,16 +104,16 @@ func TestWhyReturnsExplanation(t *testing.T) {
 
 // A WhyRequest survives encoding to query parameters and parsing.
 func TestWhyRequestRoundTrips(t *testing.T) {
-	full := WhyRequest{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
+	full := api.WhyRequest{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
 		Scheme: "http", Port: 8080, Certificate: true}
-	for _, q := range []WhyRequest{{}, full} {
-		if got, err := ReadQuestion(q.Values()); err != nil || fmt.Sprint(got) != fmt.Sprint(q) {
+	for _, q := range []api.WhyRequest{{}, full} {
+		if got, err := api.ReadQuestion(q.Values()); err != nil || fmt.Sprint(got) != fmt.Sprint(q) {
 			t.Errorf("%+v became %+v, %v", q, got, err)
 		}
 	}
 	for field, value := range map[string]string{"client": "10.0.0", "port": "70000", "scheme": "ftp", "url": "http://"} {
-		var wrong InvalidRequestError
-		if _, err := ReadQuestion(map[string][]string{field: {value}}); !errors.As(err, &wrong) || wrong.Field != field {
+		var wrong api.InvalidRequestError
+		if _, err := api.ReadQuestion(map[string][]string{field: {value}}); !errors.As(err, &wrong) || wrong.Field != field {
 			t.Errorf("%s %s: %v", field, value, err)
 		}
 	}
@@ -119,5 +121,5 @@ func TestWhyRequestRoundTrips(t *testing.T) {
 
 func TestHeadersDoNotWaitForTheFirstEvent(t *testing.T) {
 	w := httptest.NewRecorder()
-	writeEvents(t.Context(), w, func(func(Event) bool) { wantEqual(t, "flushed", w.Flushed, true) })
+	writeEvents(t.Context(), w, func(func(api.Event) bool) { wantEqual(t, "flushed", w.Flushed, true) })
 }

@@ -3,15 +3,17 @@ package admin
 import (
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/admin/api"
 )
 
-func floatingIPStatus() Status {
-	return Status{
-		Replicas: []Replica{{Name: "lb1"}, {Name: "lb2"}, {Name: "lb3"}, {Name: "lb4"}, {Name: "lb5"}, {Name: "lb6"}},
-		FloatingIPs: []FloatingIP{
-			{Address: "2001:db8::a", Holder: "lb1", Replicas: []FloatingIPReplica{{Name: "lb1", Holds: true, Eligible: true},
+func floatingIPStatus() api.Status {
+	return api.Status{
+		Replicas: []api.Replica{{Name: "lb1"}, {Name: "lb2"}, {Name: "lb3"}, {Name: "lb4"}, {Name: "lb5"}, {Name: "lb6"}},
+		FloatingIPs: []api.FloatingIP{
+			{Address: "2001:db8::a", Holder: "lb1", Replicas: []api.FloatingIPReplica{{Name: "lb1", Holds: true, Eligible: true},
 				{Name: "lb2", Eligible: true}, {Name: "lb3", Eligible: true}, {Name: "lb4", Problem: "the link of eth0 is down"}, {Name: "lb5"}}},
-			{Address: "192.0.2.10", Holder: "lb2", Replicas: []FloatingIPReplica{{Name: "lb2", Holds: true, Eligible: true}}},
+			{Address: "192.0.2.10", Holder: "lb2", Replicas: []api.FloatingIPReplica{{Name: "lb2", Holds: true, Eligible: true}}},
 		},
 	}
 }

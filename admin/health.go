@@ -6,13 +6,9 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 )
-
-// NotReady is the response to a health check that fails.
-type NotReady struct {
-	Reasons []string `json:"reasons"` // [why the check fails](#readiness-reasons)
-}
 
 func (s *Server) checkLive(c *call, _ *endpoint.None) (endpoint.None, error) {
 	return writeHealth(c.response, nil)
@@ -40,7 +36,7 @@ func writeHealth(w http.ResponseWriter, reasons []string) (endpoint.None, error)
 	if len(reasons) == 0 {
 		io.WriteString(w, "ok\n")
 	} else {
-		writeJSON(w, http.StatusServiceUnavailable, NotReady{reasons})
+		writeJSON(w, http.StatusServiceUnavailable, api.NotReady{reasons})
 	}
 	return endpoint.None{}, nil
 }

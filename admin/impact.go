@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -28,7 +29,7 @@ func PreviewCommands(st *fsm.State, commands []fsm.Command) (after *fsm.State, r
 	for _, c := range commands {
 		next, result := fsm.Preview(st, c)
 		if why := cmp.Or(st.NotYet(&c), result.Mess); why != "" && refusal == nil {
-			refusal = &Refused{Detail: strings.Join(textfmt.NonEmpty(string(c.Route), why), ": ")}
+			refusal = &api.Refused{Detail: strings.Join(textfmt.NonEmpty(string(c.Route), why), ": ")}
 		}
 		st = next
 	}

@@ -5,39 +5,21 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-// LiveVersion names the workers that [get the new sessions](deploying.md#the-live-version) of an application.
-type LiveVersion struct {
-	Context     string    `json:"context"`             // the context path of the application
-	Alias       string    `json:"alias,omitempty"`     // the host name to which it is restricted
-	Application string    `json:"application"`         // the [selector](sites.md#naming-an-application) of the application
-	Balancer    string    `json:"balancer"`            // the balancer of the application
-	Qualifier   string    `json:"qualifier,omitempty"` // the balancer, if commands must name it because another has the same application
-	Target      string    `json:"target"`              // its domain or workers, for people
-	Since       time.Time `json:"since"`               // when a rollout or an operator last changed it
-
-	Workers  []string `json:"workers"`           // the registered workers that have this version
-	Others   []string `json:"others"`            // the registered workers that have the application, but get no new sessions
-	Outdated []string `json:"outdated"`          // those of `others` that have not registered the application again since they were replaced
-	Command  string   `json:"command,omitempty"` // the command that makes one of `others` live; only if `workers` is empty and there is no rollout
-}
-
-// IsUnused reports whether the application has no registered worker, apart from those of a rollout's new version.
-func (v LiveVersion) IsUnused() bool { return len(v.Workers)+len(v.Others) == 0 }
-
 // LiveVersionsOf describes the live versions of the applications that have workers. Those of departed
 // applications can be many.
-func LiveVersionsOf(st *fsm.State) []LiveVersion {
-	return slices.DeleteFunc(allLiveVersions(st), LiveVersion.IsUnused)
+func LiveVersionsOf(st *fsm.State) []api.LiveVersion {
+	return slices.DeleteFunc(allLiveVersions(st), api.LiveVersion.IsUnused)
 }
 
 // allLiveVersions describes the live versions of a state that can exclude a worker.
-func allLiveVersions(st *fsm.State) (list []LiveVersion) {
+func allLiveVersions(st *fsm.State) (list []api.LiveVersion) {
 	if len(st.LiveVersions()) == 0 {
 		return nil
 	}
@@ -60,9 +42,9 @@ func allLiveVersions(st *fsm.State) (list []LiveVersion) {
 }
 
 // describeLiveVersion describes a record of st. The nodes include all that have its application.
-func describeLiveVersion(st *fsm.State, v *fsm.LiveVersion, nodes []*fsm.Node) LiveVersion {
+func describeLiveVersion(st *fsm.State, v *fsm.LiveVersion, nodes []*fsm.Node) api.LiveVersion {
 	id := appid.OfLiveVersion(st, v)
-	out := LiveVersion{Context: string(v.Path), Alias: v.Alias, Application: id.String(), Balancer: v.Balancer, Target: v.String(),
+	out := api.LiveVersion{Context: string(v.Path), Alias: v.Alias, Application: id.String(), Balancer: v.Balancer, Target: v.String(),
 		Since: time.UnixMilli(v.Since).UTC(), Workers: []string{}, Others: []string{}, Outdated: []string{}}
 	if len(st.Balancers()) > 1 {
 		out.Qualifier = appid.Qualifier(st, appid.ID{Host: v.Alias, Path: v.Path}, v.Balancer)
@@ -107,58 +89,28 @@ func commandToMakeLive(st *fsm.State, v *fsm.LiveVersion, n *fsm.Node) string {
 	return command.Flag("--to", n.Config.Domain).String()
 }
 
-// LiveVersionRequest is the body of POST /api/v1/rollouts/set-live.
-type LiveVersionRequest struct {
-	Context   string   `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
-	Balancer  string   `json:"balancer,omitempty"`      // the balancer; required if several have the application
-	To        string   `json:"to,omitempty"`            // the domain of the live version; this, `to_workers` or `all` is required
-	ToWorkers []string `json:"to_workers,omitempty"`    // the workers of the live version
-	All       bool     `json:"all,omitempty"`           // all workers get new sessions, as before the first rollout
-	Reason    string   `json:"reason,omitempty"`
-	Force     bool     `json:"force,omitempty"` // act even if these workers are not registered or not available
-}
-
-func (q *LiveVersionRequest) validate() error {
-	if err := checkReason(q.Reason); err != nil {
-		return err
-	}
-	hasDomain, hasWorkers := q.To != "", len(q.ToWorkers) > 0
-	if (hasDomain && hasWorkers) || q.All == (hasDomain || hasWorkers) {
-		return invalidField("to", "specify one of the domain (to), the workers (to_workers) or all workers (all)")
-	}
-	return nil
-}
-
-// LiveVersionResult is the response to POST /api/v1/rollouts/set-live.
-type LiveVersionResult struct {
-	LiveVersion
-	Index       uint64   `json:"index"`            // the log index of the change
-	Unconfirmed []string `json:"unconfirmed"`      // the replicas that are [not known to have applied](#unconfirmed-changes) the change
-	Impact      []string `json:"impact,omitempty"` // the applications that the change has [made unavailable](sites.md#checking-the-impact-of-a-change)
-}
-
-func (s *Server) setLiveVersion(c *call, q *LiveVersionRequest) (LiveVersionResult, error) {
-	v, err := q.liveVersion(c.state)
+func (s *Server) setLiveVersion(c *call, q *api.LiveVersionRequest) (api.LiveVersionResult, error) {
+	v, err := requestedLiveVersion(q, c.state)
 	if err != nil {
-		return LiveVersionResult{}, err
+		return api.LiveVersionResult{}, err
 	}
 	command := fsm.SetLiveVersion(v)
 	if err := c.checkScope(command); err != nil {
-		return LiveVersionResult{}, err
+		return api.LiveVersionResult{}, err
 	}
 	if absent := absentPartOf(c.state, v); absent != "" && !q.Force {
-		return LiveVersionResult{}, endpoint.Errorf(endpoint.Refused, "%s has not registered %s; check the name with `quorate workers`, or add --force", absent, q.Context)
+		return api.LiveVersionResult{}, endpoint.Errorf(endpoint.Refused, "%s has not registered %s; check the name with `quorate workers`, or add --force", absent, q.Context)
 	}
 	impact := s.impactOf(c.state, command)
 	if len(impact) > 0 && !q.Force {
-		return LiveVersionResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; repair or release %s first, or add --force",
+		return api.LiveVersionResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; repair or release %s first, or add --force",
 			textfmt.Some(impact, 10), v)
 	}
 	index, err := c.propose(q.Reason, command)
 	if err != nil {
-		return LiveVersionResult{}, err
+		return api.LiveVersionResult{}, err
 	}
-	result := LiveVersionResult{Index: index, Unconfirmed: c.unconfirmed(index), Impact: impact}
+	result := api.LiveVersionResult{Index: index, Unconfirmed: c.unconfirmed(index), Impact: impact}
 	c.startTimeout()
 	st, err := c.latestState() // this replica has applied the command, so a quorum is not needed again
 	if err != nil {
@@ -172,14 +124,14 @@ func (s *Server) setLiveVersion(c *call, q *LiveVersionRequest) (LiveVersionResu
 	return result, nil
 }
 
-// liveVersion returns the requested record. It names the application as a rollout would, or as its earlier
+// requestedLiveVersion returns the requested record. It names the application as a rollout would, or as its earlier
 // record does if it has no workers.
-func (q *LiveVersionRequest) liveVersion(st *fsm.State) (*fsm.LiveVersion, error) {
-	rollout := RolloutRequest{Context: q.Context, Balancer: q.Balancer, To: q.To, ToWorkers: q.ToWorkers}
-	if err := rollout.validate(); err != nil {
+func requestedLiveVersion(q *api.LiveVersionRequest, st *fsm.State) (*fsm.LiveVersion, error) {
+	rollout := api.RolloutRequest{Context: q.Context, Balancer: q.Balancer, To: q.To, ToWorkers: q.ToWorkers}
+	if err := rollout.Validate(); err != nil {
 		return nil, err
 	}
-	r, err := rollout.target(st)
+	r, err := rolloutTarget(&rollout, st)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +141,7 @@ func (q *LiveVersionRequest) liveVersion(st *fsm.State) (*fsm.LiveVersion, error
 		r.Balancer = stored.Balancer
 		r.Unnamed = stored.Unnamed
 		r.ByListedNames = stored.ByListedNames
-	} else if _, err := rollout.selectApplication(st, r); err != nil {
+	} else if _, err := selectApplication(&rollout, st, r); err != nil {
 		return nil, err
 	}
 	v.Path = r.Path

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"sync"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/internal/localuser"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/hostport"
@@ -35,9 +36,9 @@ func (s *Server) roleWithoutToken(r *http.Request, need permission) (string, err
 	isRemoteViewer := s.cfg.RemoteClientsOnlyView && !isFromOwnHost(r)
 	switch {
 	case !isFromTrafficPort && !isRemoteViewer && (isUnprivileged == nil || !isUnprivileged()):
-		return roleAdmin, nil
-	case roleRank[need.role] <= roleRank[roleView]:
-		return roleView, nil
+		return api.RoleAdmin, nil
+	case api.RoleRank[need.role] <= api.RoleRank[api.RoleView]:
+		return api.RoleView, nil
 	case isRemoteViewer:
 		return "", s.reject(r, endpoint.Forbidden, "admin.remote_role is view, so other hosts can only view: "+ViewerAdvice(r))
 	case isFromTrafficPort:

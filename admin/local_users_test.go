@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/internal/localuser"
 	"github.com/quorate/quorate/internal/loopdetect"
 )
@@ -16,7 +17,7 @@ func TestOtherLocalUsersCanOnlyView(t *testing.T) {
 	s := startFullServer(t, func(*Config) {})
 	ofOtherUser := context.WithValue(t.Context(), isUnprivilegedKey{}, func() bool { return true })
 	for pattern, want := range expectedRoles {
-		if want.role != roleDrain && want.role != roleAdmin {
+		if want.role != api.RoleDrain && want.role != api.RoleAdmin {
 			continue
 		}
 		method, target, body := exampleRequest(pattern)

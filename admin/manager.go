@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -120,7 +121,7 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		q = query{}
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), api.CommandTimeout)
 	defer cancel()
 
 	switch what := q.command(); {
@@ -154,7 +155,7 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // forRole returns the same page, without the links to commands if the role may not use them.
 func (m *manager) forRole(role string) *manager {
 	other := *m
-	other.AllowCmd = m.AllowCmd && roleRank[role] >= roleRank[roleDrain]
+	other.AllowCmd = m.AllowCmd && api.RoleRank[role] >= api.RoleRank[api.RoleDrain]
 	return &other
 }
 

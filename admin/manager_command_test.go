@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -173,7 +174,7 @@ func TestManagerCommandWaitsForTheAutomaticRaise(t *testing.T) {
 	a := f.openAPI(t, func(c *Config) {
 		c.Manager = f.managerConfig()
 		c.Manager.CheckNonce = false
-		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &Refused{Detail: obstacle} }
+		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &api.Refused{Detail: obstacle} }
 	})
 	r := a.call("GET "+ManagerPath+"?Cmd=STOP-APP&Range=NODE&JVMRoute=app-1", "")
 	wantEqual(t, "the message", r.Header().Get("Mess"), "MEM: "+obstacle)

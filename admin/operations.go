@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -25,13 +26,13 @@ type Operations struct {
 	// Propose appends a command to the Raft log and returns once this replica has applied it.
 	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error)
 	// Drained reports the drain progress of a worker, of an application, or of an application on a worker.
-	Drained func(ctx context.Context, r fsm.JVMRoute, id appid.ID) Drain
+	Drained func(ctx context.Context, r fsm.JVMRoute, id appid.ID) api.Drain
 	// Unconfirmed lists the replicas that are not known to have applied the entry at index. It may
 	// wait briefly for them.
 	Unconfirmed func(ctx context.Context, index uint64) []string
 	// Settle merges the shared section of a configuration text into the current settings (the now
 	// argument). It returns the new settings and the list of changes.
-	Settle func(text []byte, now *fsm.Settings) (*fsm.Settings, []SettingChange, error)
+	Settle func(text []byte, now *fsm.Settings) (*fsm.Settings, []api.SettingChange, error)
 	// Unmet lists what the rules require but this replica does not provide, such as a listener
 	// port.
 	Unmet func(*fsm.Settings) []string
@@ -45,6 +46,6 @@ type Operations struct {
 	// state, and age is an upper bound on that state's age.
 	Backup func(ctx context.Context) (write func(io.Writer) error, age time.Duration, err error)
 	// Restore replaces the state with a backup. If dry is set, it only reports what would change.
-	Restore func(ctx context.Context, backup io.Reader, by, source string, dry bool) (Restored, error)
+	Restore func(ctx context.Context, backup io.Reader, by, source string, dry bool) (api.Restored, error)
 	Fixed   Fixed // callbacks that manage static workers
 }

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -32,18 +33,18 @@ func TestMembershipChangeGetsItsRequesterAndIsLogged(t *testing.T) {
 	var log bytes.Buffer
 	a := newTestAPI(t, logTo(&log))
 	a.cfg.Members = Membership{
-		Remove: func(ctx context.Context, replica string) (Removed, error) {
+		Remove: func(ctx context.Context, replica string) (api.Removed, error) {
 			by, reason := Asked(ctx)
-			return Removed{Name: replica, ID: by + " " + reason}, nil
+			return api.Removed{Name: replica, ID: by + " " + reason}, nil
 		},
-		Transfer: func(ctx context.Context, replica string) (TransferResult, error) {
+		Transfer: func(ctx context.Context, replica string) (api.TransferResult, error) {
 			by, reason := Asked(ctx)
-			return TransferResult{Name: replica, ID: by + " " + reason}, nil
+			return api.TransferResult{Name: replica, ID: by + " " + reason}, nil
 		},
 	}
-	wantBody(a.call("DELETE /api/v1/replicas/lb2", `{"reason": "sold"}`), Removed{Name: "lb2", ID: "cli:ops sold"})
+	wantBody(a.call("DELETE /api/v1/replicas/lb2", `{"reason": "sold"}`), api.Removed{Name: "lb2", ID: "cli:ops sold"})
 	wantContains(t, log.String(), `"replica removed as asked" name=lb2`)
-	wantBody(a.call("POST /api/v1/transfer?to=lb3", `{"reason": "reboot"}`), TransferResult{Name: "lb3", ID: "cli:ops reboot"})
+	wantBody(a.call("POST /api/v1/transfer?to=lb3", `{"reason": "reboot"}`), api.TransferResult{Name: "lb3", ID: "cli:ops reboot"})
 	wantContains(t, log.String(), `"leadership moved as asked" leader=lb3`)
 }
 
@@ -53,15 +54,15 @@ func TestFailedMembershipChangeHasTheStatusOfItsCause(t *testing.T) {
 		status int
 		hint   string
 	}{
-		{&Refused{Detail: "the last voter", Hint: "Add one"}, 409, "Add one"},
-		{&Refused{Detail: "no such replica", Unknown: true}, 404, ""},
+		{&api.Refused{Detail: "the last voter", Hint: "Add one"}, 409, "Add one"},
+		{&api.Refused{Detail: "no such replica", Unknown: true}, 404, ""},
 		{errors.New("no leader"), 503, ""},
 	} {
 		var log bytes.Buffer
 		a := newTestAPI(t, logTo(&log))
 		a.cfg.Members = Membership{
-			Remove:   func(context.Context, string) (Removed, error) { return Removed{}, c.cause },
-			Transfer: func(context.Context, string) (TransferResult, error) { return TransferResult{}, c.cause },
+			Remove:   func(context.Context, string) (api.Removed, error) { return api.Removed{}, c.cause },
+			Transfer: func(context.Context, string) (api.TransferResult, error) { return api.TransferResult{}, c.cause },
 		}
 		want := errorBody{Error: "not changed", Detail: c.cause.Error(), Field: "replica", Hint: c.hint}
 		for _, request := range []string{"DELETE /api/v1/replicas/lb2", "POST /api/v1/transfer"} {
@@ -83,31 +84,31 @@ func TestFloatingIPMovesOnlyToAnEligibleReplica(t *testing.T) {
 	a.call("POST /api/v1/floating-ips/192.0.2.11/move", "").wantError(404, "")
 	a.call("POST /api/v1/floating-ips/2001:db8::a/move?to=lb4", "").wantError(409, "")
 	r := a.call("POST /api/v1/floating-ips/2001:db8::a/move", `{"reason": "reboot"}`)
-	wantBody(r, FloatingIPMove{Address: "2001:db8::a", From: "lb1", To: "lb3", Index: 7})
+	wantBody(r, api.FloatingIPMove{Address: "2001:db8::a", From: "lb1", To: "lb3", Index: 7})
 	if len(proposed) != 1 || proposed[0].Op != fsm.OpAssign || proposed[0].Reason != "reboot" {
 		t.Errorf("proposed %+v", proposed)
 	}
 
-	status := Status{FloatingIPs: []FloatingIP{{Address: "192.0.2.10", Replicas: []FloatingIPReplica{{Name: "lb1", Problem: "no link"}}}}}
+	status := api.Status{FloatingIPs: []api.FloatingIP{{Address: "192.0.2.10", Replicas: []api.FloatingIPReplica{{Name: "lb1", Problem: "no link"}}}}}
 	_, refusal := planMove(&status, "192.0.2.10", "lb1")
 	wantContains(t, refusal.Detail, "no link")
 }
 
 func TestStaticWorkerIsConfirmedOnlyAfterAChange(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Operate.Fixed.Add = func(ctx context.Context, item []byte, replace bool, by, source string) (Added, error) {
+		c.Operate.Fixed.Add = func(ctx context.Context, item []byte, replace bool, by, source string) (api.Added, error) {
 			switch string(item) {
 			case "same":
-				return Added{Route: "same"}, nil
+				return api.Added{Route: "same"}, nil
 			case "taken":
-				return Added{}, &Refused{Detail: "the name is taken"}
+				return api.Added{}, &api.Refused{Detail: "the name is taken"}
 			}
-			return Added{Index: 7, Route: by + " " + source, Replaced: replace}, ctx.Err()
+			return api.Added{Index: 7, Route: by + " " + source, Replaced: replace}, ctx.Err()
 		}
 	})
-	wantBody(a.call("POST /api/v1/workers", "new"), Added{Index: 7, Route: "ops cli:ops", Unconfirmed: unconfirmed})
-	wantBody(a.call("POST /api/v1/workers?replace=true", "new"), Added{Index: 7, Route: "ops cli:ops", Replaced: true, Unconfirmed: unconfirmed})
-	wantBody(a.call("POST /api/v1/workers", "same"), Added{Route: "same", Unconfirmed: []string{}})
+	wantBody(a.call("POST /api/v1/workers", "new"), api.Added{Index: 7, Route: "ops cli:ops", Unconfirmed: unconfirmed})
+	wantBody(a.call("POST /api/v1/workers?replace=true", "new"), api.Added{Index: 7, Route: "ops cli:ops", Replaced: true, Unconfirmed: unconfirmed})
+	wantBody(a.call("POST /api/v1/workers", "same"), api.Added{Route: "same", Unconfirmed: []string{}})
 	a.call("POST /api/v1/workers", "taken").wantError(409, "")
 }
 
@@ -132,19 +133,19 @@ func TestBackupStatesItsAgeOnlyWithoutAQuorum(t *testing.T) {
 }
 
 func TestRestoreReportsItsChangesOrItsFailure(t *testing.T) {
-	failures := map[string]error{"partial": &Refused{Detail: "half"}, "damaged": invalidField("", "no checksum"), "late": errors.New("no leader")}
+	failures := map[string]error{"partial": &api.Refused{Detail: "half"}, "damaged": api.InvalidField("", "no checksum"), "late": errors.New("no leader")}
 	a := newTestAPI(t, func(c *Config) {
-		c.Operate.Restore = func(_ context.Context, backup io.Reader, by, source string, dry bool) (Restored, error) {
+		c.Operate.Restore = func(_ context.Context, backup io.Reader, by, source string, dry bool) (api.Restored, error) {
 			text, _ := io.ReadAll(backup)
 			if dry {
-				return Restored{}, nil
+				return api.Restored{}, nil
 			}
-			return Restored{Index: 7, Changes: []string{by, source}}, failures[string(text)]
+			return api.Restored{Index: 7, Changes: []string{by, source}}, failures[string(text)]
 		}
 	})
 	none := []string{}
-	wantBody(a.call("POST /api/v1/restore", "good"), Restored{Index: 7, Changes: []string{"ops", "cli:ops"}, Skipped: none, Unconfirmed: unconfirmed})
-	wantBody(a.call("POST /api/v1/restore?dry_run=true", "good"), Restored{Changes: none, Skipped: none, Unconfirmed: none})
+	wantBody(a.call("POST /api/v1/restore", "good"), api.Restored{Index: 7, Changes: []string{"ops", "cli:ops"}, Skipped: none, Unconfirmed: unconfirmed})
+	wantBody(a.call("POST /api/v1/restore?dry_run=true", "good"), api.Restored{Changes: none, Skipped: none, Unconfirmed: none})
 	for body, status := range map[string]int{"partial": 409, "damaged": 400, "late": 503} {
 		a.call("POST /api/v1/restore", body).wantError(status, "")
 	}
@@ -152,8 +153,8 @@ func TestRestoreReportsItsChangesOrItsFailure(t *testing.T) {
 
 func TestReloadFailsWithAConflict(t *testing.T) {
 	a := newTestAPI(t, nil)
-	result := ReloadResult{Changed: []string{"log.level"}}
-	a.cfg.Reload = func(context.Context) (ReloadResult, error) { return result, nil }
+	result := api.ReloadResult{Changed: []string{"log.level"}}
+	a.cfg.Reload = func(context.Context) (api.ReloadResult, error) { return result, nil }
 	a.cfg.ReopenLogs = func(context.Context) error { return errors.New("no such directory") }
 	wantBody(a.call("POST /api/v1/reload", ""), result)
 	wantEqual(t, "the error", a.call("POST /api/v1/logs/reopen", "").wantError(409, ""), errorBody{Error: "not reopened", Detail: "no such directory"})
@@ -196,32 +197,32 @@ func TestReadinessPollIsReportedWithItsSource(t *testing.T) {
 
 func TestWorkerReadinessGetsItsParameters(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Readiness = func(_ context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) Readiness {
-			return Readiness{Route: string(r), Context: string(id.Path), Ready: ifReleased}
+		c.Readiness = func(_ context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) api.Readiness {
+			return api.Readiness{Route: string(r), Context: string(id.Path), Ready: ifReleased}
 		}
 	})
-	wantBody(a.call("GET /api/v1/workers/app-9/ready", ""), Readiness{Route: "app-9"})
-	wantBody(a.call("GET /api/v1/workers/app-1/ready?context=/shop/&if_released=true", ""), Readiness{Route: "app-1", Context: "/shop", Ready: true})
+	wantBody(a.call("GET /api/v1/workers/app-9/ready", ""), api.Readiness{Route: "app-9"})
+	wantBody(a.call("GET /api/v1/workers/app-1/ready?context=/shop/&if_released=true", ""), api.Readiness{Route: "app-1", Context: "/shop", Ready: true})
 }
 
 func TestRequestSearchNeedsTheDrainRole(t *testing.T) {
-	found := RequestReport{Request: &requestlog.Request{ID: "known"}, Source: "memory"}
+	found := api.RequestReport{Request: &requestlog.Request{ID: "known"}, Source: "memory"}
 	a := newTestAPI(t, func(c *Config) {
 		withTokens(c)
 		c.Requests = func(_ context.Context, query url.Values) (requestlog.Result, error) {
 			if query.Has("limit") {
-				return requestlog.Result{}, invalidField("limit", "too large")
+				return requestlog.Result{}, api.InvalidField("limit", "too large")
 			}
 			return requestlog.Result{Next: query.Encode()}, nil
 		}
-		c.Request = func(_ context.Context, id string) (RequestReport, error) {
+		c.Request = func(_ context.Context, id string) (api.RequestReport, error) {
 			switch id {
 			case "known":
 				return found, nil
 			case "unknown":
-				return RequestReport{Notes: []string{"not in memory"}}, nil
+				return api.RequestReport{Notes: []string{"not in memory"}}, nil
 			}
-			return RequestReport{}, invalidField("id", "malformed")
+			return api.RequestReport{}, api.InvalidField("id", "malformed")
 		}
 	})
 	a.callAs("view", "GET /api/v1/requests", "").wantStatus(401)
@@ -230,18 +231,20 @@ func TestRequestSearchNeedsTheDrainRole(t *testing.T) {
 	a.callAs("drain", "GET /api/v1/requests?limit=9999", "").wantError(400, "limit")
 	wantBody(a.callAs("drain", "GET /api/v1/requests/known", ""), found)
 	a.callAs("drain", "GET /api/v1/requests/a%20b", "").wantError(400, "id")
-	missing := decodeReply[RequestReport](a.callAs("drain", "GET /api/v1/requests/unknown", ""), 404)
+	missing := decodeReply[api.RequestReport](a.callAs("drain", "GET /api/v1/requests/unknown", ""), 404)
 	wantEqual(t, "the notes", missing.Notes, []string{"not in memory"})
 }
 
 func TestTrafficComesFromItsCallback(t *testing.T) {
-	a := newTestAPI(t, func(c *Config) { c.Traffic = func(context.Context) TrafficHistory { return TrafficHistory{Step: 15} } })
-	wantBody(a.call("GET /api/v1/traffic", ""), TrafficHistory{Step: 15})
+	a := newTestAPI(t, func(c *Config) {
+		c.Traffic = func(context.Context) api.TrafficHistory { return api.TrafficHistory{Step: 15} }
+	})
+	wantBody(a.call("GET /api/v1/traffic", ""), api.TrafficHistory{Step: 15})
 }
 
 func TestHistoryLimitCanBeOneToAThousand(t *testing.T) {
 	for limit, invalid := range map[string]string{"1": "", "1000": "", "0": "limit", "1001": "limit", "all": "limit"} {
-		a := newTestAPI(t, func(c *Config) { c.History = func(HistoryQuery) (History, error) { return History{}, nil } })
+		a := newTestAPI(t, func(c *Config) { c.History = func(api.HistoryQuery) (api.History, error) { return api.History{}, nil } })
 		r := a.call("GET /api/v1/history?limit="+limit, "")
 		if invalid == "" {
 			r.wantStatus(200)
@@ -258,11 +261,11 @@ func (tooEarlyError) EarliestMoment() string { return "812" }
 
 func TestQueryBeforeTheHistoryNamesItsStart(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.StatusAt = func(moment string) (Status, error) {
+		c.StatusAt = func(moment string) (api.Status, error) {
 			if moment == "1" {
-				return Status{}, fmt.Errorf("read: %w", tooEarlyError{errors.New("too early")})
+				return api.Status{}, fmt.Errorf("read: %w", tooEarlyError{errors.New("too early")})
 			}
-			return Status{}, errors.New("damaged")
+			return api.Status{}, errors.New("damaged")
 		}
 	})
 	wantEqual(t, "the start", a.call("GET /api/v1/status?at=1", "").wantError(503, "").Earliest, "812")
@@ -290,8 +293,8 @@ func TestInterruptedDownloadsAreLogged(t *testing.T) {
 
 func TestIncompleteRestoreHasItsOwnCode(t *testing.T) {
 	a := newTestAPI(t, nil)
-	a.cfg.Operate.Restore = func(context.Context, io.Reader, string, string, bool) (Restored, error) {
-		return Restored{}, &Refused{Detail: "half"}
+	a.cfg.Operate.Restore = func(context.Context, io.Reader, string, string, bool) (api.Restored, error) {
+		return api.Restored{}, &api.Refused{Detail: "half"}
 	}
 	wantEqual(t, "the code", decodeReply[endpoint.Error](a.call("POST /api/v1/restore", "x"), 409).Code, endpoint.IncompleteRestore)
 }
@@ -303,7 +306,9 @@ func TestNewWorkerGetsItsWholeTimeoutAfterAWait(t *testing.T) {
 			<-ctx.Done()
 			return a.cluster.state(), nil
 		}
-		a.cfg.Operate.Fixed.Add = func(ctx context.Context, _ []byte, _ bool, _, _ string) (Added, error) { return Added{}, ctx.Err() }
+		a.cfg.Operate.Fixed.Add = func(ctx context.Context, _ []byte, _ bool, _, _ string) (api.Added, error) {
+			return api.Added{}, ctx.Err()
+		}
 		a.call("POST /api/v1/workers", "new").wantStatus(200)
 	})
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -12,7 +13,7 @@ func TestSiteNamesTheContextThatEnclosesIt(t *testing.T) {
 		s.Sites = []fsm.Site{{Hosts: []string{"a.example"}, Path: "/wiki/en", Balancer: "wiki"}}
 	})
 	a.cluster.addWorker(t, "w1", "wiki", "localhost", "/wiki")
-	want := Selector{Host: "a.example", Path: "/wiki/en", Balancer: "wiki", OuterContexts: []string{"/wiki"}}
+	want := api.Selector{Host: "a.example", Path: "/wiki/en", Balancer: "wiki", OuterContexts: []string{"/wiki"}}
 	wantBody(a.call("GET /api/v1/contexts/resolve?context=a.example/wiki/en", ""), want)
 }
 
@@ -30,5 +31,5 @@ func TestOutageOfAnEnclosingContextIsForgottenByTheSitesURL(t *testing.T) {
 	}
 	forget("b.example/wiki/en").wantRejected(404, "context")
 	forget("a.example/blog").wantRejected(404, "context")
-	wantBody(forget("a.example/wiki/en"), Forgotten{Index: 7, Context: "/wiki", Unconfirmed: unconfirmed})
+	wantBody(forget("a.example/wiki/en"), api.Forgotten{Index: 7, Context: "/wiki", Unconfirmed: unconfirmed})
 }

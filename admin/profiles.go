@@ -7,31 +7,21 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/profiling"
 )
 
-// The default and the limit of ProfileRequest.Seconds.
-const (
-	DefaultProfileSeconds = 30
-	MaxProfileSeconds     = 300
-)
-
-// ProfileRequest is the request for a profile that covers a period.
-type ProfileRequest struct {
-	Seconds int `query:"seconds" json:"-" min:"1" max:"300"` // the duration of the recording; the default is 30
-}
-
 // recordProfile returns the handler for a profile that covers a period. The recording stops when
 // the client disconnects, its token is revoked or the server shuts down.
-func recordProfile(record func(context.Context, time.Duration) ([]byte, error)) handler[ProfileRequest, endpoint.None] {
-	return func(c *call, q *ProfileRequest) (endpoint.None, error) {
+func recordProfile(record func(context.Context, time.Duration) ([]byte, error)) handler[api.ProfileRequest, endpoint.None] {
+	return func(c *call, q *api.ProfileRequest) (endpoint.None, error) {
 		return endpoint.None{}, c.sendProfile(func() ([]byte, error) {
 			c.allowLongResponse()
 			ctx, cancel := context.WithCancel(c.request.Context())
 			defer cancel()
 			defer context.AfterFunc(c.server.streams, cancel)()
-			return record(ctx, time.Duration(cmp.Or(q.Seconds, DefaultProfileSeconds))*time.Second)
+			return record(ctx, time.Duration(cmp.Or(q.Seconds, api.DefaultProfileSeconds))*time.Second)
 		})
 	}
 }

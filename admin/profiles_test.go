@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/pprof/profile"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
@@ -38,8 +39,8 @@ func TestProfileDurationIsLimited(t *testing.T) {
 	for _, seconds := range []string{"0", "-1", "301", "1m"} {
 		a.call("GET /api/v1/profiles/cpu?seconds="+seconds, "").wantError(400, "seconds")
 	}
-	_, most := endpoint.Fields(reflect.TypeFor[ProfileRequest]())[0].Range()
-	wantEqual(t, "the limit in the tag", most, MaxProfileSeconds)
+	_, most := endpoint.Fields(reflect.TypeFor[api.ProfileRequest]())[0].Range()
+	wantEqual(t, "the limit in the tag", most, api.MaxProfileSeconds)
 }
 
 // waitForMutexSampling waits until a mutex profile has started or ended.

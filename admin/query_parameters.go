@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
@@ -49,7 +50,7 @@ func (rt *route) acceptedParameters() parameters {
 func (p parameters) validate(rawQuery string) error {
 	query, err := url.ParseQuery(rawQuery)
 	if err != nil {
-		return InvalidRequestError{Err: fmt.Errorf("malformed query: %w", err)}
+		return api.InvalidRequestError{Err: fmt.Errorf("malformed query: %w", err)}
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		kind, known := p[name]
@@ -69,15 +70,11 @@ func (p parameters) validate(rawQuery string) error {
 			err = endpoint.WithCode(err, endpoint.UnknownParameter)
 		}
 		if err != nil {
-			return InvalidRequestError{Field: name, Err: err}
+			return api.InvalidRequestError{Field: name, Err: err}
 		}
 	}
 	return nil
 }
-
-// URLFor returns the URL reference for a path in which a wildcard such as {route} stands for a name.
-// It works for every name.
-func URLFor(pattern, name string, query url.Values) string { return endpoint.URL(pattern, name, query) }
 
 // resolveName replaces the placeholder in the path of a request with the name in its query.
 func resolveName(pattern string, r *http.Request) error {
@@ -88,9 +85,9 @@ func resolveName(pattern string, r *http.Request) error {
 	name := r.URL.Query().Get(wildcard)
 	switch {
 	case r.PathValue(wildcard) != endpoint.NamePlaceholder:
-		return InvalidRequestError{Field: wildcard, Err: fmt.Errorf("to pass the name as query parameter %s, replace the name in the path with %q", wildcard, endpoint.NamePlaceholder)}
+		return api.InvalidRequestError{Field: wildcard, Err: fmt.Errorf("to pass the name as query parameter %s, replace the name in the path with %q", wildcard, endpoint.NamePlaceholder)}
 	case name == "":
-		return InvalidRequestError{Field: wildcard, Err: fmt.Errorf("query parameter %s is empty", wildcard)}
+		return api.InvalidRequestError{Field: wildcard, Err: fmt.Errorf("query parameter %s is empty", wildcard)}
 	}
 	r.SetPathValue(wildcard, name)
 	return nil

@@ -10,8 +10,8 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
-	"unicode"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfile"
 )
 
@@ -35,17 +35,17 @@ func decodeJSON(body []byte, into any) error {
 	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		if mismatch.Field == "" {
-			return InvalidRequestError{Err: errors.New("the request body must be a JSON object")}
+			return api.InvalidRequestError{Err: errors.New("the request body must be a JSON object")}
 		}
 		expected := cmp.Or(jsonTypeNames[mismatch.Type.Kind()], mismatch.Type.String())
 		name := mismatch.Field[strings.LastIndex(mismatch.Field, ".")+1:] // without the names of embedded structs
-		return invalidField(name, "field %q must be a %s, got %s", name, expected, mismatch.Value)
+		return api.InvalidField(name, "field %q must be a %s, got %s", name, expected, mismatch.Value)
 	}
 	if quoted, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok { // encoding/json has no type for this error
 		name, _ := strconv.Unquote(quoted)
-		return InvalidRequestError{Field: name, Err: fmt.Errorf("unknown field %q", name)}
+		return api.InvalidRequestError{Field: name, Err: fmt.Errorf("unknown field %q", name)}
 	}
-	return InvalidRequestError{Err: err}
+	return api.InvalidRequestError{Err: err}
 }
 
 // maxFields is far more than the top-level fields of any request.
@@ -56,7 +56,7 @@ const maxFields = 1000
 func checkJSON(body []byte) error {
 	var value json.RawMessage
 	if err := json.Unmarshal(body, &value); err != nil {
-		return InvalidRequestError{Err: fmt.Errorf("the request body is not valid JSON: %w", err)}
+		return api.InvalidRequestError{Err: fmt.Errorf("the request body is not valid JSON: %w", err)}
 	}
 	decoder := json.NewDecoder(bytes.NewReader(body)) // decoding errors are ignored below, because the body is known to be valid JSON
 	if first, _ := decoder.Token(); first != json.Delim('{') {
@@ -67,11 +67,11 @@ func checkJSON(body []byte) error {
 		name, _ := token.(string)
 		folded := strings.ToLower(strings.ToUpper(name))
 		if seen[folded] {
-			return InvalidRequestError{Field: name, Err: fmt.Errorf("duplicate field %q", name)}
+			return api.InvalidRequestError{Field: name, Err: fmt.Errorf("duplicate field %q", name)}
 		}
 		seen[folded] = true
 		if len(seen) > maxFields {
-			return InvalidRequestError{Err: fmt.Errorf("the request body has more than %d fields: check that it is the right one", maxFields)}
+			return api.InvalidRequestError{Err: fmt.Errorf("the request body has more than %d fields: check that it is the right one", maxFields)}
 		}
 	}
 	return nil
@@ -86,18 +86,4 @@ func checkConfiguration(body []byte, contentType string) ([]byte, error) {
 		return body, checkJSON(body)
 	}
 	return body, nil
-}
-
-// maxReason is the longest reason, in bytes, that the Raft log accepts.
-const maxReason = 1024
-
-// checkReason returns an error unless reason is a single line within the length limit.
-func checkReason(reason string) error {
-	switch {
-	case len(reason) > maxReason:
-		return invalidField("reason", "the reason is %d bytes long; the limit is %d bytes", len(reason), maxReason)
-	case strings.ContainsFunc(reason, unicode.IsControl):
-		return invalidField("reason", "the reason must be one line without control characters")
-	}
-	return nil
 }

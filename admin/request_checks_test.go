@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -142,8 +143,8 @@ func TestViewRoleLearnsThatItsDryRunIsMalformed(t *testing.T) {
 }
 
 func TestURLHasAQueryOnlyIfNeeded(t *testing.T) {
-	wantEqual(t, "a plain name", URLFor("/workers/{route}", "a b", nil), "/workers/a%20b")
-	wantEqual(t, "a dot segment", URLFor("/workers/{route}", "..", nil), "/workers/-?route=..")
+	wantEqual(t, "a plain name", api.URLFor("/workers/{route}", "a b", nil), "/workers/a%20b")
+	wantEqual(t, "a dot segment", api.URLFor("/workers/{route}", "..", nil), "/workers/-?route=..")
 }
 
 func TestBodyErrorNamesTheExpectedType(t *testing.T) {
@@ -152,7 +153,7 @@ func TestBodyErrorNamesTheExpectedType(t *testing.T) {
 		`{"idle": "5"}`: "must be a number, got string",
 		`{"reason": 5}`: "must be a string, got number",
 	} {
-		err := decodeJSON([]byte(body), new(IntentRequest))
+		err := decodeJSON([]byte(body), new(api.IntentRequest))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", body, err, want)
 		}
@@ -179,7 +180,7 @@ func TestHeaderOfAWhyRequestIsOneLineOtherThanHost(t *testing.T) {
 	for line, invalid := range map[string]string{
 		"X-Key: a b": "", "X-Key:": "", "X-Key": "header", ": a": "header", "X Key: a": "header", "X-Key: a\nb": "header", "host: a": "header",
 	} {
-		_, err := ReadQuestion(url.Values{"header": {line}})
+		_, err := api.ReadQuestion(url.Values{"header": {line}})
 		wantEqual(t, line, invalidFieldOf(t, err), invalid)
 	}
 }
@@ -190,13 +191,13 @@ func TestURLOfAWhyRequestSuppliesTheDefaultScheme(t *testing.T) {
 		{"http://shop.example/a", "https", "https"},
 		{"ws://shop.example/a", "", ""},
 	} {
-		got, err := ReadQuestion(url.Values{"url": {c.url}, "scheme": {c.scheme}})
+		got, err := api.ReadQuestion(url.Values{"url": {c.url}, "scheme": {c.scheme}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantEqual(t, c.url, got, WhyRequest{Host: "shop.example", Path: "/a", Scheme: c.want})
+		wantEqual(t, c.url, got, api.WhyRequest{Host: "shop.example", Path: "/a", Scheme: c.want})
 	}
-	wantEqual(t, "the query without options", (&WhyRequest{Path: "/"}).Values().Encode(), "host=&path=%2F")
+	wantEqual(t, "the query without options", (&api.WhyRequest{Path: "/"}).Values().Encode(), "host=&path=%2F")
 }
 
 // Without these limits, a client that stops sending would keep its connection forever.

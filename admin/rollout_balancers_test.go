@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 )
@@ -19,7 +20,7 @@ func newStagedAPI(t *testing.T, schema uint16) *testAPI {
 			f.mustApply(t, fsm.Command{Op: fsm.OpStatus, Route: route, Load: 100})
 		}
 	}
-	return f.openAPI(t, func(c *Config) { c.Roll = func(*fsm.Roll) Roll { return Roll{} } })
+	return f.openAPI(t, func(c *Config) { c.Roll = func(*fsm.Roll) api.Roll { return api.Roll{} } })
 }
 
 func TestRolloutLeavesAnotherBalancerAlone(t *testing.T) {
@@ -57,8 +58,8 @@ func TestRollRecordIsForOneBalancer(t *testing.T) {
 }
 
 func TestAdviceOnARolloutNamesItsBalancer(t *testing.T) {
-	status := Status{}
+	status := api.Status{}
 	status.Cluster.Leader = "lb1"
-	advice := status.Advice(Problem{Code: problem.RolledBack, Context: "/cart", Qualifier: "stage"})
+	advice := status.Advice(api.Problem{Code: problem.RolledBack, Context: "/cart", Qualifier: "stage"})
 	wantContains(t, advice, "`quorate rollout finish /cart --balancer stage`")
 }

@@ -9,44 +9,15 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
 
-// RolloutRequest is the body of POST /api/v1/rollouts/start.
-type RolloutRequest struct {
-	Context   string   `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
-	Alias     string   `json:"alias"`                   // restricts the rollout to this host name
-	Balancer  string   `json:"balancer"`                // the balancer; required if several have the application
-	To        string   `json:"to"`                      // the domain of the new version; either this or `to_workers` is required
-	ToWorkers []string `json:"to_workers"`              // the workers of the new version
-	Manual    bool     `json:"manual"`                  // each further step waits for a promotion
-	Reason    string   `json:"reason"`
-	// Deadline is the number of seconds after which the rollout is rolled back, unless it is complete. 0 means
-	// no deadline.
-	Deadline float64 `json:"deadline,omitempty"`
-	// ReuseWorkers lets the rollout start although its workers have not registered the application again
-	// since their version was replaced or rolled back.
-	ReuseWorkers bool `json:"reuse_workers,omitempty"`
-	// SkipJudgement lets the rollout continue despite harm or doubt.
-	SkipJudgement bool `json:"skip_judgement,omitempty"`
-	RolloutPlan
-}
-
-// maxDeadline is the longest deadline of a rollout, in seconds.
-const maxDeadline = 366 * 24 * 3600
-
-func (q *RolloutRequest) validate() error {
-	if q.Deadline < 0 || q.Deadline > maxDeadline {
-		return invalidField("deadline", "deadline is %v: must be 0 to %d seconds", q.Deadline, maxDeadline)
-	}
-	return checkReason(q.Reason)
-}
-
-func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error) {
-	x, err := q.rollout(c.state)
+func (s *Server) startRollout(c *call, q *api.RolloutRequest) (api.RolloutResult, error) {
+	x, err := requestedRollout(q, c.state)
 	if err != nil {
-		return RolloutResult{}, err
+		return api.RolloutResult{}, err
 	}
 	x.SkipsJudgement = q.SkipJudgement
 	command := x.Command(fsm.RolloutStart, fsm.Figures{})
@@ -56,38 +27,38 @@ func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error)
 	}
 	if _, result := fsm.Preview(c.state, command); result.Code == fsm.OK { // a rejection is the more important reason
 		if err := cmp.Or(c.checkScope(command), checkIdleDrains(c.state, x)); err != nil {
-			return RolloutResult{}, err
+			return api.RolloutResult{}, err
 		}
 	}
-	return s.proposeRollout(c, q.Reason, command, Rollout{}, false)
+	return s.proposeRollout(c, q.Reason, command, api.Rollout{}, false)
 }
 
-// rollout returns the requested rollout, with the defaults of its application.
-func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
-	r, err := q.target(st)
+// requestedRollout returns the requested rollout, with the defaults of its application.
+func requestedRollout(q *api.RolloutRequest, st *fsm.State) (*fsm.Rollout, error) {
+	r, err := rolloutTarget(q, st)
 	if err != nil {
 		return nil, err
 	}
 	if (q.To == "") == (r.NewWorkers == nil) {
-		return nil, invalidField("to", "specify either the domain of the new version (to) or its workers (to_workers)")
+		return nil, api.InvalidField("to", "specify either the domain of the new version (to) or its workers (to_workers)")
 	}
-	deployments, err := q.selectApplication(st, r)
+	deployments, err := selectApplication(q, st, r)
 	if err != nil {
 		return nil, err
 	}
 	r.ReusesWorkers = q.ReuseWorkers
 	if q.Deadline > 0 {
-		r.Deadline = time.Now().Add(secondsToDuration(q.Deadline)).UnixMilli()
+		r.Deadline = time.Now().Add(api.Seconds(q.Deadline)).UnixMilli()
 	}
 	r.Plan = st.Application(r.Path, deployments[len(deployments)-1].Aliases, r.Balancer).Rollout
 	if len(r.Plan.Steps) == 0 {
 		r.Plan = fsm.DefaultRolloutPlan()
 	}
-	return r, q.override(&r.Plan)
+	return r, overridePlan(&q.RolloutPlan, &r.Plan)
 }
 
-// target returns a rollout with the names in q.
-func (q *RolloutRequest) target(st *fsm.State) (*fsm.Rollout, error) {
+// rolloutTarget returns a rollout with the names in q.
+func rolloutTarget(q *api.RolloutRequest, st *fsm.State) (*fsm.Rollout, error) {
 	id, err := resolveApplication(st, q.Context, q.Alias)
 	if err != nil {
 		return nil, err
@@ -95,7 +66,7 @@ func (q *RolloutRequest) target(st *fsm.State) (*fsm.Rollout, error) {
 	r := &fsm.Rollout{Path: id.Path, Alias: id.Host, Domain: q.To, Manual: q.Manual}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(q.ToWorkers))) {
 		if name == "" || len(name) > fsm.MaxRoute || strings.ContainsFunc(name, unicode.IsSpace) {
-			return nil, invalidField("to_workers", "to_workers has %q, which is not a worker name", name)
+			return nil, api.InvalidField("to_workers", "to_workers has %q, which is not a worker name", name)
 		}
 		r.NewWorkers = append(r.NewWorkers, fsm.JVMRoute(name))
 	}
@@ -103,8 +74,8 @@ func (q *RolloutRequest) target(st *fsm.State) (*fsm.Rollout, error) {
 }
 
 // selectApplication restricts r to the one application that q names, and returns its deployments.
-func (q *RolloutRequest) selectApplication(st *fsm.State, r *fsm.Rollout) ([]appid.Deployment, error) {
-	deployments, err := q.selectDeployments(st, r)
+func selectApplication(q *api.RolloutRequest, st *fsm.State, r *fsm.Rollout) ([]appid.Deployment, error) {
+	deployments, err := selectDeployments(q, st, r)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +84,7 @@ func (q *RolloutRequest) selectApplication(st *fsm.State, r *fsm.Rollout) ([]app
 }
 
 // selectDeployments returns the deployments of the one application that q names, and sets r.Alias and r.Balancer.
-func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]appid.Deployment, error) {
+func selectDeployments(q *api.RolloutRequest, st *fsm.State, r *fsm.Rollout) ([]appid.Deployment, error) {
 	id, balancer := appid.Resolve(st, appid.ID{Host: r.Alias, Path: r.Path}, q.Balancer)
 	r.Alias = id.Host
 	var deployments []appid.Deployment
@@ -131,7 +102,7 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 		var err error
 		deployments, err = id.Select(deployments)
 		if err != nil {
-			return nil, InvalidRequestError{Field: "context", Err: err}
+			return nil, api.InvalidRequestError{Field: "context", Err: err}
 		}
 	}
 	var balancers []string
@@ -145,15 +116,15 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 	balancers = slices.Compact(slices.Sorted(slices.Values(balancers)))
 	switch {
 	case len(balancers) > 1:
-		return nil, invalidField("balancer", "%s is in several balancers, so specify one; %s", r.Path, ThereAre("", balancers))
+		return nil, api.InvalidField("balancer", "%s is in several balancers, so specify one; %s", r.Path, api.ThereAre("", balancers))
 	case len(balancers) == 0 && len(deployments) > 0 && deployments[0].MainHost() != "":
-		return nil, invalidField("alias", "a wildcard alias serves %s, so specify %s", id, appid.ID{Host: deployments[0].MainHost(), Path: r.Path})
+		return nil, api.InvalidField("alias", "a wildcard alias serves %s, so specify %s", id, appid.ID{Host: deployments[0].MainHost(), Path: r.Path})
 	case len(balancers) == 0 && hasPath && balancer != "":
-		return nil, invalidField("alias", "no worker has %q in the balancer %q; known names: %s", id, balancer, appid.Suggest(id, known))
+		return nil, api.InvalidField("alias", "no worker has %q in the balancer %q; known names: %s", id, balancer, appid.Suggest(id, known))
 	case len(balancers) == 0 && hasPath:
-		return nil, invalidField("alias", "%s", appid.DescribeUnknown(id, known))
+		return nil, api.InvalidField("alias", "%s", appid.DescribeUnknown(id, known))
 	case len(balancers) == 0:
-		return nil, invalidField("context", "%s", appid.DescribeUnknown(id, known))
+		return nil, api.InvalidField("context", "%s", appid.DescribeUnknown(id, known))
 	}
 	r.Balancer = balancers[0]
 	return deployments, nil
@@ -207,7 +178,7 @@ func checkDomainCase(st *fsm.State, r *fsm.Rollout) error {
 	if similar == "" {
 		return nil
 	}
-	return invalidField("to", "no worker is in the domain %q; domains are case-sensitive, so specify %q", r.Domain, similar)
+	return api.InvalidField("to", "no worker is in the domain %q; domains are case-sensitive, so specify %q", r.Domain, similar)
 }
 
 // checkNewWorkers returns an error if r names a worker of another application at its path.
@@ -218,30 +189,30 @@ func checkNewWorkers(st *fsm.State, r *fsm.Rollout) error {
 			continue
 		}
 		if others := appid.SitesOf(st, n, r.Path); len(others) > 0 {
-			return invalidField("to_workers", "to_workers has %s, which serves %s in the balancer %s, not this application",
+			return api.InvalidField("to_workers", "to_workers has %s, which serves %s in the balancer %s, not this application",
 				name, appid.ID{Host: others[0].MainHost(), Path: r.Path}, n.Config.Balancer)
 		}
 	}
 	return nil
 }
 
-// override replaces the settings of plan that p specifies.
-func (p *RolloutPlan) override(plan *fsm.RolloutPlan) error {
+// overridePlan replaces the settings of plan that p specifies.
+func overridePlan(p *api.RolloutPlan, plan *fsm.RolloutPlan) error {
 	switch {
 	case p.Steps != nil && fsm.CheckRolloutSteps(p.Steps) != "":
-		return invalidField("steps", "steps is %v: %s", p.Steps, fsm.CheckRolloutSteps(p.Steps))
-	case p.Interval != nil && (*p.Interval < 0 || *p.Interval > maxWait):
-		return invalidField("interval", "interval is %v: must be 0 to %d seconds", *p.Interval, maxWait)
+		return api.InvalidField("steps", "steps is %v: %s", p.Steps, fsm.CheckRolloutSteps(p.Steps))
+	case p.Interval != nil && (*p.Interval < 0 || *p.Interval > api.MaxWait):
+		return api.InvalidField("interval", "interval is %v: must be 0 to %d seconds", *p.Interval, api.MaxWait)
 	case p.MinRequests != nil && (*p.MinRequests < 0 || *p.MinRequests > math.MaxInt32-1):
-		return invalidField("min_requests", "min_requests is %d: must be 0 to %d", *p.MinRequests, math.MaxInt32-1)
+		return api.InvalidField("min_requests", "min_requests is %d: must be 0 to %d", *p.MinRequests, math.MaxInt32-1)
 	case p.MaxErrorIncrease != nil && (*p.MaxErrorIncrease < 0 || *p.MaxErrorIncrease > 1):
-		return invalidField("max_error_increase", "max_error_increase is %v: must be a fraction from 0 to 1, such as 0.02", *p.MaxErrorIncrease)
+		return api.InvalidField("max_error_increase", "max_error_increase is %v: must be a fraction from 0 to 1, such as 0.02", *p.MaxErrorIncrease)
 	case p.OnFailure != nil && *p.OnFailure != "drain" && *p.OnFailure != "hold":
-		return invalidField("on_failure", "on_failure is %q: must be drain or hold", *p.OnFailure)
+		return api.InvalidField("on_failure", "on_failure is %q: must be drain or hold", *p.OnFailure)
 	case p.PreviewCookie != nil && *p.PreviewCookie != "" && fsm.CheckPreviewCookie(*p.PreviewCookie) != "":
-		return invalidField("preview_cookie", "preview_cookie is %q: %s", *p.PreviewCookie, fsm.CheckPreviewCookie(*p.PreviewCookie))
+		return api.InvalidField("preview_cookie", "preview_cookie is %q: %s", *p.PreviewCookie, fsm.CheckPreviewCookie(*p.PreviewCookie))
 	case len(p.PreviewClients) > fsm.MaxPreviewClients:
-		return invalidField("preview_clients", "preview_clients has %d networks; the limit is %d", len(p.PreviewClients), fsm.MaxPreviewClients)
+		return api.InvalidField("preview_clients", "preview_clients has %d networks; the limit is %d", len(p.PreviewClients), fsm.MaxPreviewClients)
 	}
 	if p.PreviewClients != nil {
 		plan.PreviewClients = nil
@@ -252,7 +223,7 @@ func (p *RolloutPlan) override(plan *fsm.RolloutPlan) error {
 			network, err = address.Unmap().Prefix(address.Unmap().BitLen())
 		}
 		if err != nil || network.Addr().Is4In6() {
-			return invalidField("preview_clients", "preview_clients has %q: must be an address or a network, such as 10.0.0.0/8", text)
+			return api.InvalidField("preview_clients", "preview_clients has %q: must be an address or a network, such as 10.0.0.0/8", text)
 		}
 		plan.PreviewClients = append(plan.PreviewClients, network.Masked().String())
 	}
@@ -260,7 +231,7 @@ func (p *RolloutPlan) override(plan *fsm.RolloutPlan) error {
 		plan.Steps = p.Steps
 	}
 	if p.Interval != nil {
-		plan.Interval = secondsToDuration(*p.Interval).Milliseconds()
+		plan.Interval = api.Seconds(*p.Interval).Milliseconds()
 	}
 	if p.MinRequests != nil {
 		plan.MinRequests = *p.MinRequests

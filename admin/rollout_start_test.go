@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -17,7 +18,7 @@ import (
 // invalidFieldOf returns the field that an InvalidRequestError names, or "" if err is nil.
 func invalidFieldOf(t *testing.T, err error) string {
 	t.Helper()
-	invalid, ok := errors.AsType[InvalidRequestError](err)
+	invalid, ok := errors.AsType[api.InvalidRequestError](err)
 	if err != nil && (!ok || invalid.Field == "") {
 		t.Errorf("the error names no field: %v", err)
 	}
@@ -50,8 +51,8 @@ func TestRolloutRequestIdentifiesOneApplication(t *testing.T) {
 		{context: "/shoq", invalid: "context"},
 		{context: "/gone", invalid: "context"},
 	} {
-		q := RolloutRequest{Context: c.context, Alias: c.alias, Balancer: c.balancer, To: "green", Manual: true}
-		got, err := q.rollout(f.state())
+		q := api.RolloutRequest{Context: c.context, Alias: c.alias, Balancer: c.balancer, To: "green", Manual: true}
+		got, err := requestedRollout(&q, f.state())
 		if field := invalidFieldOf(t, err); field != c.invalid {
 			t.Errorf("%+v: the invalid field is %q: %v", c, field, err)
 		} else if err == nil {
@@ -79,8 +80,8 @@ func TestRolloutRequestNeedsEitherADomainOrWorkers(t *testing.T) {
 		{invalid: "to"},
 		{domain: "green", workers: []string{"a"}, invalid: "to"},
 	} {
-		q := RolloutRequest{Context: "/shop", Alias: "localhost", To: c.domain, ToWorkers: c.workers}
-		got, err := q.rollout(state)
+		q := api.RolloutRequest{Context: "/shop", Alias: "localhost", To: c.domain, ToWorkers: c.workers}
+		got, err := requestedRollout(&q, state)
 		if field := invalidFieldOf(t, err); field != c.invalid {
 			t.Errorf("%q, %.20q: the invalid field is %q, want %q", c.domain, c.workers, field, c.invalid)
 		} else if err == nil {
@@ -94,8 +95,8 @@ func TestRolloutRequestStartsFromThePlanOfItsApplication(t *testing.T) {
 	f.editSettings(t, func(s *fsm.Settings) {
 		s.Applications = []fsm.Application{{Context: "/shop", Rollout: fsm.RolloutPlan{Steps: []int{10, 100}, Interval: 7000, MinRequests: 3}}}
 	})
-	q := RolloutRequest{Context: "/shop", Alias: "localhost", To: "green", RolloutPlan: RolloutPlan{MinRequests: new(9)}}
-	got, err := q.rollout(f.state())
+	q := api.RolloutRequest{Context: "/shop", Alias: "localhost", To: "green", RolloutPlan: api.RolloutPlan{MinRequests: new(9)}}
+	got, err := requestedRollout(&q, f.state())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,13 +126,13 @@ func TestRolloutPlanOverridesOnlyWhatItSpecifies(t *testing.T) {
 			p.PreviewClients = []string{"10.0.0.0/8", "10.0.0.1/32", "2001:db8::1/128"}
 		},
 	} {
-		var request RolloutPlan
+		var request api.RolloutPlan
 		if err := json.Unmarshal([]byte(body), &request); err != nil {
 			t.Fatal(err)
 		}
 		got, want := base, base
 		edit(&want)
-		if err := request.override(&got); err != nil {
+		if err := overridePlan(&request, &got); err != nil {
 			t.Errorf("%s: %v", body, err)
 		}
 		wantEqual(t, body, got, want)
@@ -141,25 +142,25 @@ func TestRolloutPlanOverridesOnlyWhatItSpecifies(t *testing.T) {
 func TestRolloutPlanRejectsValuesOutOfRange(t *testing.T) {
 	networks := func(n int) []string { return slices.Repeat([]string{"10.0.0.0/8"}, n) }
 	for i, c := range []struct {
-		plan    RolloutPlan
+		plan    api.RolloutPlan
 		invalid string
 	}{
-		{RolloutPlan{Steps: []int{}}, "steps"},
-		{RolloutPlan{Steps: []int{5, 50}}, "steps"},
-		{RolloutPlan{Interval: new(-0.1)}, "interval"},
-		{RolloutPlan{Interval: new(1e9 + 1)}, "interval"},
-		{RolloutPlan{MinRequests: new(-1)}, "min_requests"},
-		{RolloutPlan{MinRequests: new(math.MaxInt32)}, "min_requests"},
-		{RolloutPlan{MaxErrorIncrease: new(-0.01)}, "max_error_increase"},
-		{RolloutPlan{MaxErrorIncrease: new(1.01)}, "max_error_increase"},
-		{RolloutPlan{OnFailure: new("stop")}, "on_failure"},
-		{RolloutPlan{PreviewCookie: new("qa")}, "preview_cookie"},
-		{RolloutPlan{PreviewClients: networks(fsm.MaxPreviewClients)}, ""},
-		{RolloutPlan{PreviewClients: networks(fsm.MaxPreviewClients + 1)}, "preview_clients"},
-		{RolloutPlan{PreviewClients: []string{"office"}}, "preview_clients"},
-		{RolloutPlan{PreviewClients: []string{"::ffff:10.0.0.0/104"}}, "preview_clients"},
+		{api.RolloutPlan{Steps: []int{}}, "steps"},
+		{api.RolloutPlan{Steps: []int{5, 50}}, "steps"},
+		{api.RolloutPlan{Interval: new(-0.1)}, "interval"},
+		{api.RolloutPlan{Interval: new(1e9 + 1)}, "interval"},
+		{api.RolloutPlan{MinRequests: new(-1)}, "min_requests"},
+		{api.RolloutPlan{MinRequests: new(math.MaxInt32)}, "min_requests"},
+		{api.RolloutPlan{MaxErrorIncrease: new(-0.01)}, "max_error_increase"},
+		{api.RolloutPlan{MaxErrorIncrease: new(1.01)}, "max_error_increase"},
+		{api.RolloutPlan{OnFailure: new("stop")}, "on_failure"},
+		{api.RolloutPlan{PreviewCookie: new("qa")}, "preview_cookie"},
+		{api.RolloutPlan{PreviewClients: networks(fsm.MaxPreviewClients)}, ""},
+		{api.RolloutPlan{PreviewClients: networks(fsm.MaxPreviewClients + 1)}, "preview_clients"},
+		{api.RolloutPlan{PreviewClients: []string{"office"}}, "preview_clients"},
+		{api.RolloutPlan{PreviewClients: []string{"::ffff:10.0.0.0/104"}}, "preview_clients"},
 	} {
-		err := c.plan.override(new(fsm.RolloutPlan))
+		err := overridePlan(&c.plan, new(fsm.RolloutPlan))
 		if field := invalidFieldOf(t, err); field != c.invalid {
 			t.Errorf("case %d: the invalid field is %q, want %q", i, field, c.invalid)
 		} else if field == "min_requests" {
@@ -197,8 +198,8 @@ func TestRefusedStartOfARolloutIsExplained(t *testing.T) {
 func TestRolloutIsNotLimitedToASiteIfAliasesAreIgnored(t *testing.T) {
 	f := newClusterAt(t, fsm.SchemaVersion)
 	f.editSettings(t, func(s *fsm.Settings) { s.UseAlias = "false" })
-	q := RolloutRequest{Context: "/", To: "green"}
-	got, err := q.rollout(f.state())
+	q := api.RolloutRequest{Context: "/", To: "green"}
+	got, err := requestedRollout(&q, f.state())
 	wantEqual(t, "the error", err, nil)
 	wantEqual(t, "the rollout", got, &fsm.Rollout{Path: "/", Balancer: "shop", Domain: "green", Plan: fsm.DefaultRolloutPlan()})
 }
@@ -209,8 +210,8 @@ func TestRolloutCanStartOnWorkersThatHaveLost(t *testing.T) {
 	a.call("POST /api/v1/rollouts/rollback", `{"context": "/api"}`).wantStatus(200)
 	a.call("POST /api/v1/rollouts/finish", `{"context": "/api"}`).wantStatus(200)
 	for _, reuses := range []bool{false, true} {
-		q := RolloutRequest{Context: "/api", To: "blue", ReuseWorkers: reuses}
-		r, err := q.rollout(a.cluster.state())
+		q := api.RolloutRequest{Context: "/api", To: "blue", ReuseWorkers: reuses}
+		r, err := requestedRollout(&q, a.cluster.state())
 		if err != nil || r.ReusesWorkers != reuses {
 			t.Errorf("reuse_workers %t: %+v, %v", reuses, r, err)
 		}
@@ -226,8 +227,8 @@ func TestRolloutWithoutASiteNameLeavesOutAListedSite(t *testing.T) {
 	f.addWorker(t, "wiki2", "wiki", "localhost", "/wiki")
 	listed := []string{"localhost", "shop2"}
 	st, _ := fsm.Preview(f.state(), fsm.Command{Op: fsm.OpEnable, Route: "wiki2", Aliases: listed, Contexts: []fsm.Path{"/wiki"}})
-	q := RolloutRequest{Context: "/wiki", Alias: "localhost", To: "green"}
-	r, err := q.rollout(st)
+	q := api.RolloutRequest{Context: "/wiki", Alias: "localhost", To: "green"}
+	r, err := requestedRollout(&q, st)
 	if err != nil || r.Covers("wiki", listed) || !r.Covers("wiki", listed[:1]) {
 		t.Errorf("got %+v, %v", r, err)
 	}
@@ -255,8 +256,8 @@ func TestRolloutCoversExactlyTheWorkersOfItsApplication(t *testing.T) {
 		for i, aliases := range workers {
 			st, _ = fsm.Preview(st, fsm.Command{Op: fsm.OpEnable, Route: fsm.JVMRoute(fmt.Sprint("w", i)), Aliases: strings.Split(aliases, ","), Contexts: []fsm.Path{"/wiki"}})
 		}
-		q := RolloutRequest{Context: "/wiki", Alias: c.selector, To: "green"}
-		r, err := q.rollout(st)
+		q := api.RolloutRequest{Context: "/wiki", Alias: c.selector, To: "green"}
+		r, err := requestedRollout(&q, st)
 		if err != nil {
 			wantEqual(t, name, string(endpoint.CodeOf(err)), c.want)
 			continue

@@ -7,25 +7,26 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
 // describeRollout implements Config.Rollout, with constant figures.
-func describeRollout(_ *fsm.State, r *fsm.Rollout) Rollout {
-	return Rollout{Context: string(r.Path), Target: r.Target(), State: r.State.String(), Percent: r.Percent(), Step: r.Step,
-		Waiting: "requests", New: RolloutVersion{Requests: 20, Failures: 2}, Old: RolloutVersion{Requests: 90, Failures: 1}}
+func describeRollout(_ *fsm.State, r *fsm.Rollout) api.Rollout {
+	return api.Rollout{Context: string(r.Path), Target: r.Target(), State: r.State.String(), Percent: r.Percent(), Step: r.Step,
+		Waiting: "requests", New: api.RolloutVersion{Requests: 20, Failures: 2}, Old: api.RolloutVersion{Requests: 90, Failures: 1}}
 }
 
 const startToBlue = `{"context": "localhost/shop", "to": "blue", "steps": [50, 100], "reason": "version 2"}`
 
 func TestRolloutGoesThroughItsSteps(t *testing.T) {
 	a := newTestAPI(t, nil)
-	wantBody(a.call("GET /api/v1/rollouts", ""), Rollouts{Rollouts: []Rollout{}})
-	want := decodeReply[RolloutResult](a.call("POST /api/v1/rollouts/start", startToBlue), 200)
+	wantBody(a.call("GET /api/v1/rollouts", ""), api.Rollouts{Rollouts: []api.Rollout{}})
+	want := decodeReply[api.RolloutResult](a.call("POST /api/v1/rollouts/start", startToBlue), 200)
 	started := a.cluster.state().Rollout("/shop")
-	wantEqual(t, "the result", want, RolloutResult{Rollout: describeRollout(nil, started), Index: 7, Unconfirmed: unconfirmed})
+	wantEqual(t, "the result", want, api.RolloutResult{Rollout: describeRollout(nil, started), Index: 7, Unconfirmed: unconfirmed})
 	wantEqual(t, "the author and the reason", []string{started.By, started.Reason}, []string{"ops", "version 2"})
-	wantBody(a.call("GET /api/v1/rollouts", ""), Rollouts{Rollouts: []Rollout{want.Rollout}})
+	wantBody(a.call("GET /api/v1/rollouts", ""), api.Rollouts{Rollouts: []api.Rollout{want.Rollout}})
 
 	for _, c := range []struct {
 		action, state string
@@ -42,8 +43,8 @@ func TestRolloutGoesThroughItsSteps(t *testing.T) {
 	}
 	want.State, want.Waiting = "finished", ""
 	wantBody(a.call("POST /api/v1/rollouts/finish", `{"context": "/shop"}`), want)
-	list := decodeReply[Rollouts](a.call("GET /api/v1/rollouts", ""), 200)
-	wantEqual(t, "the rollouts", list.Rollouts, []Rollout{})
+	list := decodeReply[api.Rollouts](a.call("GET /api/v1/rollouts", ""), 200)
+	wantEqual(t, "the rollouts", list.Rollouts, []api.Rollout{})
 	wantEqual(t, "the live workers and the others", [][]string{list.LiveVersions[0].Workers, list.LiveVersions[0].Others}, [][]string{{"app-1", "app-2"}, {"app-3"}})
 }
 
@@ -91,18 +92,18 @@ func TestDrainRoleCanOnlyPauseAndRollBack(t *testing.T) {
 }
 
 func TestRolloutIsDescribedInPhrases(t *testing.T) {
-	r := Rollout{State: "paused", Percent: 25, Target: "green", Step: 2, RolloutPlan: RolloutPlan{Steps: []int{5, 25, 50, 100}}}
+	r := api.Rollout{State: "paused", Percent: 25, Target: "green", Step: 2, RolloutPlan: api.RolloutPlan{Steps: []int{5, 25, 50, 100}}}
 	wantEqual(t, "progress", r.Progress(), "paused at 25% to green (step 2 of 4)")
 	r.State = "rolled_back"
 	wantEqual(t, "progress", r.Progress(), "rolled back from green")
-	wantEqual(t, "figures", RolloutVersion{}.String(), "no requests")
-	wantEqual(t, "figures", RolloutVersion{Requests: 200, Failures: 3}.String(), "3 of 200 requests failed (1.5%)")
+	wantEqual(t, "figures", api.RolloutVersion{}.String(), "no requests")
+	wantEqual(t, "figures", api.RolloutVersion{Requests: 200, Failures: 3}.String(), "3 of 200 requests failed (1.5%)")
 }
 
 func TestRolloutPhrasesMentionWhatIsUnusual(t *testing.T) {
-	v := RolloutVersion{Requests: 100, ClientErrors: 4, Slow: 5, Hung: 2, Diverted: 1}
+	v := api.RolloutVersion{Requests: 100, ClientErrors: 4, Slow: 5, Hung: 2, Diverted: 1}
 	wantEqual(t, "figures", v.String(), "0 of 100 requests failed (0.0%), 4 got 4xx, 3 slow, 2 hung, 1 more went to the old version")
-	r := Rollout{State: "running", Target: "green", SkipJudgement: true, RolloutPlan: RolloutPlan{Steps: []int{100}}}
+	r := api.Rollout{State: "running", Target: "green", SkipJudgement: true, RolloutPlan: api.RolloutPlan{Steps: []int{100}}}
 	wantEqual(t, "progress", r.Progress(), "running at 0% to green (step 0 of 1) without judgement")
 }
 
@@ -115,21 +116,21 @@ func TestRolloutOffersTheCommandsOfItsState(t *testing.T) {
 		promote   = "quorate rollout promote /shop"
 		finish    = "quorate rollout finish /shop"
 	)
-	some := RolloutVersion{Workers: []string{"w1"}}
+	some := api.RolloutVersion{Workers: []string{"w1"}}
 	for name, c := range map[string]struct {
-		rollout Rollout
+		rollout api.Rollout
 		want    commands
 	}{
-		"waiting for workers": {Rollout{}, commands{undo: rollback}},
-		"running":             {Rollout{Step: 1, Old: some, New: some}, commands{undo: rollback, "To continue now": promote}},
-		"no old worker":       {Rollout{Step: 1, New: some}, commands{undoLater: rollback, "To continue now": promote}},
-		"old workers failed":  {Rollout{Old: some, ActualPercent: new(100)}, commands{undoLater: rollback}},
-		"all workers gone":    {Rollout{Step: 1}, commands{"To end it": finish}},
-		"manual":              {Rollout{Manual: true}, commands{undo: rollback, "To continue": promote}},
-		"paused":              {Rollout{State: "paused"}, commands{undo: rollback, "To continue": "quorate rollout resume /shop"}},
-		"in doubt":            {Rollout{New: some, Doubt: "slow", Overrule: promote}, commands{undo: rollback, "To continue anyway": promote}},
-		"complete":            {Rollout{State: "complete"}, commands{undo: rollback, "To end it": finish}},
-		"rolled back":         {Rollout{State: "rolled_back"}, commands{"To end it": finish}},
+		"waiting for workers": {api.Rollout{}, commands{undo: rollback}},
+		"running":             {api.Rollout{Step: 1, Old: some, New: some}, commands{undo: rollback, "To continue now": promote}},
+		"no old worker":       {api.Rollout{Step: 1, New: some}, commands{undoLater: rollback, "To continue now": promote}},
+		"old workers failed":  {api.Rollout{Old: some, ActualPercent: new(100)}, commands{undoLater: rollback}},
+		"all workers gone":    {api.Rollout{Step: 1}, commands{"To end it": finish}},
+		"manual":              {api.Rollout{Manual: true}, commands{undo: rollback, "To continue": promote}},
+		"paused":              {api.Rollout{State: "paused"}, commands{undo: rollback, "To continue": "quorate rollout resume /shop"}},
+		"in doubt":            {api.Rollout{New: some, Doubt: "slow", Overrule: promote}, commands{undo: rollback, "To continue anyway": promote}},
+		"complete":            {api.Rollout{State: "complete"}, commands{undo: rollback, "To end it": finish}},
+		"rolled back":         {api.Rollout{State: "rolled_back"}, commands{"To end it": finish}},
 	} {
 		c.rollout.Context = "/shop"
 		wantEqual(t, name, c.rollout.Commands(), c.want)
@@ -144,7 +145,7 @@ func TestRolloutActionWithAnImpactNeedsForceUnlessItRollsBack(t *testing.T) {
 	refusal := a.call("POST /api/v1/rollouts/promote", `{"context": "/shop"}`).wantRejected(409, "")
 	wantContains(t, refusal.Detail, "would leave a.example/shop without a worker")
 	forced := a.call("POST /api/v1/rollouts/promote", `{"context": "/shop", "force": true}`)
-	wantEqual(t, "the impact", decodeReply[RolloutResult](forced, 200).Impact, impact)
+	wantEqual(t, "the impact", decodeReply[api.RolloutResult](forced, 200).Impact, impact)
 	a.call("POST /api/v1/rollouts/rollback", `{"context": "/shop"}`).wantStatus(200)
 }
 
@@ -158,12 +159,12 @@ func TestJudgementCanBeSkippedOnResume(t *testing.T) {
 
 func TestRolloutsAtOnePathAreToldApart(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Rollout = func(_ *fsm.State, r *fsm.Rollout) Rollout {
-			return Rollout{ID: r.ID, Alias: r.Alias, State: r.State.String()}
+		c.Rollout = func(_ *fsm.State, r *fsm.Rollout) api.Rollout {
+			return api.Rollout{ID: r.ID, Alias: r.Alias, State: r.State.String()}
 		}
 	})
 	act := func(action, body string) string {
-		r := decodeReply[RolloutResult](a.call("POST /api/v1/rollouts/"+action, body), 200)
+		r := decodeReply[api.RolloutResult](a.call("POST /api/v1/rollouts/"+action, body), 200)
 		return r.Alias + " " + r.State
 	}
 	a.cluster.addWorker(t, "w1", "shop", "localhost", "/wiki")
@@ -186,7 +187,7 @@ func TestRolloutIsDescribedAfterASlowConfirmation(t *testing.T) {
 		a := newTestAPI(t, nil)
 		a.cfg.Operate.Read = func(ctx context.Context) (*fsm.State, time.Duration, error) { return a.cluster.state(), 0, ctx.Err() }
 		a.cfg.Operate.Unconfirmed = func(context.Context, uint64) []string {
-			time.Sleep(2 * commandTimeout)
+			time.Sleep(2 * api.CommandTimeout)
 			return nil
 		}
 		a.call("POST /api/v1/rollouts/start", startToBlue).wantStatus(200)
@@ -213,9 +214,9 @@ func TestRefusalWithoutARolloutAdvisesTheLiveVersion(t *testing.T) {
 func TestLiveVersionWithoutAHostNameLeavesOutANumberedSite(t *testing.T) {
 	f := newClusterAt(t, fsm.SchemaVersion)
 	f.addWorker(t, "wiki1", "wiki", "localhost", "/wiki")
-	q := LiveVersionRequest{Context: "/wiki", ToWorkers: []string{"wiki1"}}
+	q := api.LiveVersionRequest{Context: "/wiki", ToWorkers: []string{"wiki1"}}
 	for _, situation := range []string{"with a worker", "without workers"} {
-		v, err := q.liveVersion(f.state())
+		v, err := requestedLiveVersion(&q, f.state())
 		if err != nil {
 			t.Fatalf("%s: %v", situation, err)
 		}

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
 func newRollAPI(t *testing.T, change func(*Config)) *testAPI {
 	return newTestAPI(t, func(c *Config) {
-		c.Roll = func(r *fsm.Roll) Roll {
-			return Roll{RollPlan: RollPlan{Script: r.Script}, Failure: r.Failure + r.String()}
+		c.Roll = func(r *fsm.Roll) api.Roll {
+			return api.Roll{RollPlan: api.RollPlan{Script: r.Script}, Failure: r.Failure + r.String()}
 		}
 		if change != nil {
 			change(c)
@@ -25,10 +26,10 @@ func TestRollIsStartedUpdatedAndEnded(t *testing.T) {
 	a.call("POST /api/v1/rolls/start", `{`+rollKey+`, "script": "ab", "workers": [{"route": "b", "port": 1, "stage": "pending"}, {"route": "a", "port": 1, "stage": "draining"}]}`).wantStatus(200)
 	a.call("POST /api/v1/rolls/start", `{"context": "/shop", "run": 8}`).wantError(409, "")
 	a.call("POST /api/v1/rolls/update", `{`+rollKey+`, "failure": "stopped: ", "workers": [{"route": "a", "port": 1, "stage": "updated"}]}`).wantStatus(200)
-	list := decodeReply[Rolls](a.call("GET /api/v1/rolls", ""), 200)
-	wantEqual(t, "the list", list, Rolls{Recorded: true, Rolls: []Roll{{RollPlan: RollPlan{Script: "ab"}, Failure: "stopped: 1 of 2 workers updated"}}})
+	list := decodeReply[api.Rolls](a.call("GET /api/v1/rolls", ""), 200)
+	wantEqual(t, "the list", list, api.Rolls{Recorded: true, Rolls: []api.Roll{{RollPlan: api.RollPlan{Script: "ab"}, Failure: "stopped: 1 of 2 workers updated"}}})
 	a.call("POST /api/v1/rolls/end", `{`+rollKey+`}`).wantStatus(200)
-	wantBody(a.call("GET /api/v1/rolls", ""), Rolls{Recorded: true, Rolls: []Roll{}})
+	wantBody(a.call("GET /api/v1/rolls", ""), api.Rolls{Recorded: true, Rolls: []api.Roll{}})
 }
 
 func TestInvalidRollNamesItsField(t *testing.T) {
@@ -45,7 +46,7 @@ func TestDrainRoleCanRecordARoll(t *testing.T) {
 }
 
 func TestRollIsDescribedInAPhrase(t *testing.T) {
-	r := Roll{Workers: []RollWorker{{Route: "a", Stage: RollUpdated}, {Route: "b", Stage: RollDraining}, {Route: "c", Stage: RollPending}}}
+	r := api.Roll{Workers: []api.RollWorker{{Route: "a", Stage: api.RollUpdated}, {Route: "b", Stage: api.RollDraining}, {Route: "c", Stage: api.RollPending}}}
 	r.Doubt = "it is slow"
 	wantEqual(t, "in doubt", r.Progress(), "1 of 3 workers updated; b draining; it is slow")
 	r.Failure = "it fails"
@@ -74,7 +75,7 @@ func TestMoveIsCheckedOnlyBeforeItBegins(t *testing.T) {
 	const start, move = "POST /api/v1/rolls/start", `{"context": "/shop", "run": %d, "replaces": %d, "balancer": %q, "to_balancer": %q}`
 	obstacle := ""
 	configure := func(c *Config) {
-		c.Roll = func(*fsm.Roll) Roll { return Roll{} }
+		c.Roll = func(*fsm.Roll) api.Roll { return api.Roll{} }
 		c.CheckMove = func(*fsm.State, *fsm.Roll) string { return obstacle }
 	}
 	first := fmt.Sprintf(move, 1, 0, "common", "Shop")

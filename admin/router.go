@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
@@ -20,7 +21,7 @@ const fallbackPattern = "/"
 func (s *Server) newRouter(table []route) http.Handler {
 	mux := http.NewServeMux()
 	for _, rt := range table {
-		if roleRank[rt.role] == 0 && rt.role != roleNone {
+		if api.RoleRank[rt.role] == 0 && rt.role != api.RoleNone {
 			panic("admin: route " + rt.pattern + " declares no role")
 		}
 		if rt.authorize == nil {
@@ -54,7 +55,7 @@ func allowedMethods(mux *http.ServeMux, r *http.Request) []string {
 
 // ServeHTTP calls the handler if the request passes the route's checks.
 func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if rt.role == roleNone {
+	if rt.role == api.RoleNone {
 		rt.handler(w, r)
 		return
 	}

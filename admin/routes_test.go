@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -45,54 +46,59 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 		s.cluster.wireOperations(c)
 		c.Manager = s.cluster.managerConfig()
 		c.Console = map[string]http.Handler{"GET /{$}": http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
-		c.Why = func(WhyRequest) (Why, error) { return Why{}, nil }
-		c.History = func(HistoryQuery) (History, error) { return History{}, nil }
-		c.Changes = func(string, string, bool, fsm.Disclosure) (Changes, error) { return Changes{}, nil }
-		c.Settings = func(string, fsm.Disclosure) (SharedKeys, error) { return SharedKeys{}, nil }
-		c.Events = func(context.Context, Since) (iter.Seq[Event], error) { return func(func(Event) bool) {}, nil }
+		c.Why = func(api.WhyRequest) (api.Why, error) { return api.Why{}, nil }
+		c.History = func(api.HistoryQuery) (api.History, error) { return api.History{}, nil }
+		c.Changes = func(string, string, bool, fsm.Disclosure) (api.Changes, error) { return api.Changes{}, nil }
+		c.Settings = func(string, fsm.Disclosure) (api.SharedKeys, error) { return api.SharedKeys{}, nil }
+		c.Events = func(context.Context, api.Since) (iter.Seq[api.Event], error) {
+			return func(func(api.Event) bool) {}, nil
+		}
 		c.Status = floatingIPStatus
-		c.Finalize = func(_ context.Context, _, _ string, q FinalizeRequest) (Finalized, error) {
+		c.Finalize = func(_ context.Context, _, _ string, q api.FinalizeRequest) (api.Finalized, error) {
 			if !q.DryRun {
 				s.changes.Add(1)
 			}
-			return Finalized{}, nil
+			return api.Finalized{}, nil
 		}
-		c.Request = func(context.Context, string) (RequestReport, error) {
-			return RequestReport{Request: &requestlog.Request{}}, nil
+		c.Request = func(context.Context, string) (api.RequestReport, error) {
+			return api.RequestReport{Request: &requestlog.Request{}}, nil
 		}
-		c.Doctor = func(context.Context) []Finding { return nil }
+		c.Doctor = func(context.Context) []api.Finding { return nil }
 		c.Bundle = func(context.Context, io.Writer) error { return nil }
 		c.Form = func(context.Context) (string, error) { s.changes.Add(1); return "", nil }
-		c.Reload = func(context.Context) (ReloadResult, error) { s.changes.Add(1); return ReloadResult{}, nil }
-		c.Restart = func() (Restart, error) { s.changes.Add(1); return Restart{State: RestartRunning}, nil }
-		c.LastRestart = func() Restart { return Restart{State: RestartNone} }
+		c.Reload = func(context.Context) (api.ReloadResult, error) { s.changes.Add(1); return api.ReloadResult{}, nil }
+		c.Restart = func() (api.Restart, error) { s.changes.Add(1); return api.Restart{State: api.RestartRunning}, nil }
+		c.LastRestart = func() api.Restart { return api.Restart{State: api.RestartNone} }
 		c.ReopenLogs = func(context.Context) error { s.changes.Add(1); return nil }
-		c.Members.Remove = func(_ context.Context, name string) (Removed, error) {
+		c.Members.Remove = func(_ context.Context, name string) (api.Removed, error) {
 			s.changes.Add(1)
-			return Removed{Name: name}, nil
+			return api.Removed{Name: name}, nil
 		}
-		c.Members.Transfer = func(context.Context, string) (TransferResult, error) { s.changes.Add(1); return TransferResult{}, nil }
+		c.Members.Transfer = func(context.Context, string) (api.TransferResult, error) {
+			s.changes.Add(1)
+			return api.TransferResult{}, nil
+		}
 		o := &c.Operate
 		o.Read = func(context.Context) (*fsm.State, time.Duration, error) { return s.cluster.state(), 0, nil }
 		o.Propose = func(context.Context, fsm.Command) (fsm.Result, uint64, error) {
 			s.changes.Add(1)
 			return fsm.Result{Code: fsm.OK}, 7, nil
 		}
-		o.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []SettingChange, error) {
-			return now, []SettingChange{{Key: "shared.voters"}}, nil
+		o.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []api.SettingChange, error) {
+			return now, []api.SettingChange{{Key: "shared.voters"}}, nil
 		}
 		o.Backup = func(context.Context) (func(io.Writer) error, time.Duration, error) {
 			return func(io.Writer) error { return nil }, 0, nil
 		}
-		o.Restore = func(_ context.Context, _ io.Reader, _, _ string, dry bool) (Restored, error) {
+		o.Restore = func(_ context.Context, _ io.Reader, _, _ string, dry bool) (api.Restored, error) {
 			if !dry {
 				s.changes.Add(1)
 			}
-			return Restored{}, nil
+			return api.Restored{}, nil
 		}
-		o.Fixed.Add = func(context.Context, []byte, bool, string, string) (Added, error) {
+		o.Fixed.Add = func(context.Context, []byte, bool, string, string) (api.Added, error) {
 			s.changes.Add(1)
-			return Added{}, nil
+			return api.Added{}, nil
 		}
 		if change != nil {
 			change(c)
@@ -434,8 +440,8 @@ func (s *fullServer) sendRaw(t *testing.T, requests string) *bufio.Reader {
 
 func TestHeadOfEventStreamCompletes(t *testing.T) {
 	s := startFullServer(t, func(c *Config) {
-		c.Events = func(ctx context.Context, _ Since) (iter.Seq[Event], error) {
-			return func(func(Event) bool) { <-ctx.Done() }, nil
+		c.Events = func(ctx context.Context, _ api.Since) (iter.Seq[api.Event], error) {
+			return func(func(api.Event) bool) { <-ctx.Done() }, nil
 		}
 	})
 	response, err := io.ReadAll(s.sendRaw(t, "HEAD /api/v1/events HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"))
@@ -449,7 +455,7 @@ func TestHeadOfEventStreamCompletes(t *testing.T) {
 func TestOversizedBackupIsRefusedImmediately(t *testing.T) {
 	testenv.SkipIfShort(t)
 	s := startFullServer(t, nil)
-	request := fmt.Sprintf("POST /api/v1/restore HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nContent-Length: %d\r\n\r\n", MaxBackupBytes+1)
+	request := fmt.Sprintf("POST /api/v1/restore HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nContent-Length: %d\r\n\r\n", api.MaxBackupBytes+1)
 	resp, err := http.ReadResponse(s.sendRaw(t, request), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -483,7 +489,7 @@ func TestNamesThatAreNotPathSegments(t *testing.T) {
 			{"DELETE", "/api/v1/workers/{route}", "route", url.Values{"dry_run": {"true"}}},
 			{"DELETE", "/api/v1/replicas/{replica}", "name", nil},
 		} {
-			target := URLFor(c.pattern, name, c.query)
+			target := api.URLFor(c.pattern, name, c.query)
 			if code, got := sendChange(t, c.method, s.url+target, "", "X-Quorate-Request", "1"); code != 200 || got[c.field] != name {
 				t.Errorf("%s %s: %d %v, want %q", c.method, target, code, got, name)
 			}
@@ -499,11 +505,11 @@ func FuzzDecodeJSON(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		err := decodeJSON(body, new(IntentRequest))
-		if _, wrong := err.(InvalidRequestError); err != nil && !wrong {
+		err := decodeJSON(body, new(api.IntentRequest))
+		if _, wrong := err.(api.InvalidRequestError); err != nil && !wrong {
 			t.Errorf("%T is not an InvalidRequestError", err)
 		}
-		if err == nil && decodeJSON(append(body, " {} {}"...), new(IntentRequest)) == nil {
+		if err == nil && decodeJSON(append(body, " {} {}"...), new(api.IntentRequest)) == nil {
 			t.Error("trailing data was accepted")
 		}
 	})

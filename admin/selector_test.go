@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
@@ -17,19 +18,19 @@ func TestAliasMustAgreeWithTheHostOfTheContext(t *testing.T) {
 
 func TestDrainProgressIsThatOfTheSelectedSite(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) Drain {
-			return Drain{Route: string(r), Context: string(id.Path), Alias: id.Host}
+		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) api.Drain {
+			return api.Drain{Route: string(r), Context: string(id.Path), Alias: id.Host}
 		}
 	})
 	const request = "GET /api/v1/workers/app-1/drain?context="
-	wantBody(a.call(request+"/api", ""), Drain{Route: "app-1", Context: "/api"})
-	wantBody(a.call(request+"admin.example.com/shop", ""), Drain{Route: "app-1", Context: "/shop", Alias: "admin.example.com"})
+	wantBody(a.call(request+"/api", ""), api.Drain{Route: "app-1", Context: "/api"})
+	wantBody(a.call(request+"admin.example.com/shop", ""), api.Drain{Route: "app-1", Context: "/shop", Alias: "admin.example.com"})
 }
 
 func TestReadinessIsThatOfTheSelectedSite(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Readiness = func(_ context.Context, _ fsm.JVMRoute, id appid.ID, _ bool) Readiness {
-			return Readiness{Context: id.Host + string(id.Path)}
+		c.Readiness = func(_ context.Context, _ fsm.JVMRoute, id appid.ID, _ bool) api.Readiness {
+			return api.Readiness{Context: id.Host + string(id.Path)}
 		}
 	})
 	for query, want := range map[string]string{
@@ -38,7 +39,7 @@ func TestReadinessIsThatOfTheSelectedSite(t *testing.T) {
 		"context=/shop":                 "/shop",
 		"alias=a.example":               "",
 	} {
-		wantBody(a.call("GET /api/v1/workers/app-1/ready?"+query, ""), Readiness{Context: want})
+		wantBody(a.call("GET /api/v1/workers/app-1/ready?"+query, ""), api.Readiness{Context: want})
 	}
 }
 

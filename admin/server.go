@@ -24,6 +24,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/clientca"
@@ -32,7 +35,6 @@ import (
 	"github.com/quorate/quorate/internal/panics"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/internal/textfile"
-	"golang.org/x/time/rate"
 )
 
 // Config configures a Server. Callbacks are required unless noted otherwise, and must be safe for
@@ -47,12 +49,12 @@ type Config struct {
 	Allowed  []netip.Prefix  // client networks that are allowed access
 	Tokens   []Token         // nil disables token authentication
 	NotReady func() []string
-	Status   func() Status
-	Workers  func() Workers
-	Traffic  func(context.Context) TrafficHistory              // traffic of the last hour
+	Status   func() api.Status
+	Workers  func() api.Workers
+	Traffic  func(context.Context) api.TrafficHistory          // traffic of the last hour
 	Metrics  prometheus.Gatherer                               // nil disables /metrics
 	Form     func(context.Context) (cluster string, err error) // implements quorate init
-	Doctor   func(context.Context) []Finding                   // implements quorate doctor
+	Doctor   func(context.Context) []api.Finding               // implements quorate doctor
 	Bundle   func(context.Context, io.Writer) error            // writes a support bundle as a gzipped tar archive
 	Members  Membership
 	Operate  Operations              // operator changes
@@ -68,16 +70,16 @@ type Config struct {
 	// The following callbacks query the history. They return an InvalidRequestError for an invalid
 	// query; any other error means that the history cannot be read. In the sequence from Events, an
 	// Event with index 0 signals that the stream has caught up.
-	Why       func(WhyRequest) (Why, error)
-	WorkersAt func(moment string) (Workers, error) // the moment argument is a log index or a time
-	StatusAt  func(moment string) (Status, error)
-	History   func(HistoryQuery) (History, error)
-	Changes   func(from, to string, loads bool, d fsm.Disclosure) (Changes, error) // if the "to" argument is empty, it compares with the current state
-	Settings  func(moment string, d fsm.Disclosure) (SharedKeys, error)            // an empty moment argument means now
-	Events    func(context.Context, Since) (iter.Seq[Event], error)
+	Why       func(api.WhyRequest) (api.Why, error)
+	WorkersAt func(moment string) (api.Workers, error) // the moment argument is a log index or a time
+	StatusAt  func(moment string) (api.Status, error)
+	History   func(api.HistoryQuery) (api.History, error)
+	Changes   func(from, to string, loads bool, d fsm.Disclosure) (api.Changes, error) // if the "to" argument is empty, it compares with the current state
+	Settings  func(moment string, d fsm.Disclosure) (api.SharedKeys, error)            // an empty moment argument means now
+	Events    func(context.Context, api.Since) (iter.Seq[api.Event], error)
 
 	// HistoryStart returns the oldest point in the history, or nil if nothing before it is missing.
-	HistoryStart func() *Moment
+	HistoryStart func() *api.Moment
 
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
 	// were drained. A non-empty path or alias limits the drain, and the other workers count as drained too.
@@ -96,36 +98,36 @@ type Config struct {
 
 	// Failed returns the workers that a command must not count as available, although the state says that they are.
 	Failed  func(*fsm.Command) []fsm.JVMRoute
-	Rollout func(*fsm.State, *fsm.Rollout) Rollout // describes a rollout of a state
-	Roll    func(*fsm.Roll) Roll                   // describes a rolling deployment
+	Rollout func(*fsm.State, *fsm.Rollout) api.Rollout // describes a rollout of a state
+	Roll    func(*fsm.Roll) api.Roll                   // describes a rolling deployment
 	// Readiness asks all replicas whether a worker can accept new sessions, for one application unless id is empty.
-	Readiness func(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) Readiness
+	Readiness func(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) api.Readiness
 
 	// Requests searches the requests of all replicas, and Request finds and explains one.
 	Requests func(context.Context, url.Values) (requestlog.Result, error)
-	Request  func(ctx context.Context, id string) (RequestReport, error)
+	Request  func(ctx context.Context, id string) (api.RequestReport, error)
 
 	// Versions provides the diff, the history and the parameters prune, if_index and revert_to of the settings.
 	Versions *SettingsVersions
 	// Hosts lists the remembered host names.
-	Hosts func() Hosts
+	Hosts func() api.Hosts
 
 	// Finalize raises the log schema. It returns a *Refused while a replica lacks support.
-	Finalize func(ctx context.Context, by, source string, q FinalizeRequest) (Finalized, error)
+	Finalize func(ctx context.Context, by, source string, q api.FinalizeRequest) (api.Finalized, error)
 	// ReplicatedTokens returns the tokens in the current state, which are accepted in addition to Tokens, and
 	// TokenUses their last uses on all replicas. After a change, call Server.TokensChanged.
 	ReplicatedTokens func() []*fsm.Token
 	TokenUses        func() map[string]time.Time
 
 	// Reload and ReopenLogs implement quorate reload.
-	Reload     func(context.Context) (ReloadResult, error)
+	Reload     func(context.Context) (api.ReloadResult, error)
 	ReopenLogs func(context.Context) error
 
 	// Restart begins a restart in place, and LastRestart describes it, also in the new process.
 	// AfterRestart calls a function once, with the result of the most recent restart.
-	Restart      func() (Restart, error)
-	AfterRestart func(func(Restart))
-	LastRestart  func() Restart
+	Restart      func() (api.Restart, error)
+	AfterRestart func(func(api.Restart))
+	LastRestart  func() api.Restart
 
 	// NotJoined returns the reasons why a rolling restart must not continue past this ready replica.
 	NotJoined func(context.Context) []string
@@ -174,7 +176,7 @@ func parseTokenLine(line string) (Token, error) {
 	const balancerPrefix = "balancer="
 	fields := strings.Fields(line)
 	hasBalancer := len(fields) == 4 && strings.HasPrefix(fields[3], balancerPrefix) && fields[3] != balancerPrefix
-	isDeploy := len(fields) > 1 && fields[1] == roleDeploy
+	isDeploy := len(fields) > 1 && fields[1] == api.RoleDeploy
 	switch {
 	case isDeploy && !hasBalancer:
 		return Token{}, errors.New("expected NAME deploy HASH balancer=BALANCER")
@@ -182,7 +184,7 @@ func parseTokenLine(line string) (Token, error) {
 		return Token{}, errors.New("expected NAME ROLE HASH")
 	}
 	t := Token{Name: fields[0], Role: fields[1]}
-	if !isRole(t.Role) {
+	if !api.IsRole(t.Role) {
 		return Token{}, fmt.Errorf("role %q: must be view, deploy, drain or admin", t.Role)
 	}
 	hash, err := hex.DecodeString(fields[2])
@@ -194,7 +196,7 @@ func parseTokenLine(line string) (Token, error) {
 		return t, nil
 	}
 	t.Balancer = fsm.Lower(strings.TrimPrefix(fields[3], balancerPrefix))
-	return t, checkTokenBalancer(t.Role, t.Balancer)
+	return t, api.CheckTokenBalancer(t.Role, t.Balancer)
 }
 
 // conflictsWith reports whether two lines list the same token for different balancers, or for one and for all.

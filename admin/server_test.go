@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -40,24 +41,24 @@ func minimalConfig() Config {
 		Address:  "127.0.0.1:0",
 		Allowed:  []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		NotReady: func() []string { return nil },
-		Status:   func() Status { return Status{Replica: Self{Name: "lb1"}} },
-		Workers:  func() Workers { return Workers{Index: 7, Workers: []Worker{}} },
+		Status:   func() api.Status { return api.Status{Replica: api.Self{Name: "lb1"}} },
+		Workers:  func() api.Workers { return api.Workers{Index: 7, Workers: []api.Worker{}} },
 		Metrics:  prometheus.NewRegistry(),
 
-		Traffic:          func(context.Context) TrafficHistory { return TrafficHistory{} },
-		HistoryStart:     func() *Moment { return nil },
+		Traffic:          func(context.Context) api.TrafficHistory { return api.TrafficHistory{} },
+		HistoryStart:     func() *api.Moment { return nil },
 		UnservedWithout:  func(_, _, _ string, _ ...string) []string { return nil },
 		Impact:           func(_, _ *fsm.State) []string { return nil },
 		CheckKeep:        func(*fsm.Command, int, []string) string { return "" },
 		CheckMove:        func(*fsm.State, *fsm.Roll) string { return "" },
 		Responds:         func(context.Context, fsm.JVMRoute) bool { return true },
 		Failed:           func(*fsm.Command) []fsm.JVMRoute { return nil },
-		Roll:             func(*fsm.Roll) Roll { return Roll{} },
-		Rollout:          func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} },
-		Readiness:        func(context.Context, fsm.JVMRoute, appid.ID, bool) Readiness { return Readiness{} },
+		Roll:             func(*fsm.Roll) api.Roll { return api.Roll{} },
+		Rollout:          func(*fsm.State, *fsm.Rollout) api.Rollout { return api.Rollout{} },
+		Readiness:        func(context.Context, fsm.JVMRoute, appid.ID, bool) api.Readiness { return api.Readiness{} },
 		Requests:         func(context.Context, url.Values) (requestlog.Result, error) { return requestlog.Result{}, nil },
-		Request:          func(context.Context, string) (RequestReport, error) { return RequestReport{}, nil },
-		Hosts:            func() Hosts { return Hosts{} },
+		Request:          func(context.Context, string) (api.RequestReport, error) { return api.RequestReport{}, nil },
+		Hosts:            func() api.Hosts { return api.Hosts{} },
 		ReplicatedTokens: func() []*fsm.Token { return nil },
 		TokenUses:        func() map[string]time.Time { return nil },
 		NotJoined:        func(context.Context) []string { return nil },
@@ -66,14 +67,16 @@ func minimalConfig() Config {
 			Diff:     func(_, _ *fsm.State, _ fsm.Disclosure) string { return "" },
 			Check:    func([]byte, bool) error { return nil },
 			Warnings: func([]byte) []string { return nil },
-			History:  func(int, bool, fsm.Disclosure) SettingsHistory { return SettingsHistory{} },
+			History:  func(int, bool, fsm.Disclosure) api.SettingsHistory { return api.SettingsHistory{} },
 		},
 		Operate: Operations{
 			Unmet:   func(*fsm.Settings) []string { return nil },
 			Doubts:  func(_, _ *fsm.State, _ []fsm.Command) []string { return nil },
 			Hazards: func(_, _ *fsm.State) []*endpoint.Error { return nil },
 			Fixed: Fixed{
-				Arrange: func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []SettingChange, error) { return nil, nil, nil },
+				Arrange: func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []api.SettingChange, error) {
+					return nil, nil, nil
+				},
 				Hazards: func(_ []byte, _, _ *fsm.State) []*endpoint.Error { return nil },
 			},
 		},
@@ -141,7 +144,7 @@ func TestEndpointsRespond(t *testing.T) {
 		}
 	}
 	_, body := requestWithToken(t, "GET", url+"/api/v1/status", "")
-	var s Status
+	var s api.Status
 	if err := json.Unmarshal([]byte(body), &s); err != nil || s.Replica.Name != "lb1" {
 		t.Errorf("status: %v %q", err, body)
 	}

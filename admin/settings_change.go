@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -29,90 +29,33 @@ type SettingsVersions struct {
 	// TextAt returns the configuration with all shared settings at a point in time.
 	TextAt func(moment string) (text []byte, warnings []string, err error)
 	// History returns the latest changes.
-	History func(limit int, withDiff bool, d fsm.Disclosure) SettingsHistory
+	History func(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory
 }
 
-// SettingsHistory is the response to GET /api/v1/settings/history.
-type SettingsHistory struct {
-	Changes  []SettingsEntry `json:"changes"`  // the changes, newest first
-	Complete bool            `json:"complete"` // false if there may be earlier changes
-	// Start is where this replica's history starts. It is present only if the list is incomplete for
-	// another reason than `limit`, and the history does not reach back to the formation of the cluster.
-	Start *Moment `json:"start,omitempty"`
-}
-
-// SettingsEntry is a log entry that changed the shared settings.
-type SettingsEntry struct {
-	Index   uint64    `json:"index"`          // the log index of the change
-	Time    time.Time `json:"time"`           // when it was made
-	Source  string    `json:"source"`         // the sender, as in an event
-	Reason  string    `json:"reason"`         // the reason that the operator gave
-	Summary string    `json:"summary"`        // what changed, for people
-	Diff    string    `json:"diff,omitempty"` // the change as a unified diff of YAML; only with `diff=true`
-}
-
-// SettingsHistoryRequest selects the changes that GET /api/v1/settings/history lists.
-type SettingsHistoryRequest struct {
-	Limit int  `query:"limit" json:"-" min:"1" max:"1000"` // the maximum number of changes; the default is 20
-	Diff  bool `query:"diff" json:"-"`                     // includes each change as a diff
-}
-
-func (s *Server) getSettingsHistory(c *call, q *SettingsHistoryRequest) (SettingsHistory, error) {
+func (s *Server) getSettingsHistory(c *call, q *api.SettingsHistoryRequest) (api.SettingsHistory, error) {
 	const defaultLimit = 20
 	return s.cfg.Versions.History(cmp.Or(q.Limit, defaultLimit), q.Diff, c.disclosure()), nil
-}
-
-// SettingsRequest is the request to change the shared settings.
-type SettingsRequest struct {
-	DryRun bool   `query:"dry_run" json:"-"`
-	Reason string `query:"reason" json:"-"`
-	Prune  bool   `query:"prune" json:"-"` // resets the settings that the body omits
-	Force  bool   `query:"force" json:"-"` // applies a change even if its dry run has `needs_force`
-	// IfIndex is the `base_index` of a dry run. If the settings have changed since, the response is 409 with
-	// their diff.
-	IfIndex *string `query:"if_index" json:"-"`
-	// RevertTo applies the settings at this point in time, instead of a body. It requires the `admin` role, even in a dry run.
-	RevertTo *string `query:"revert_to" json:"-"`
-	// KeepSecrets restores the secrets in each line of the body that is an unchanged list item from
-	// `GET /api/v1/settings`. It requires `if_index` and the `admin` role.
-	KeepSecrets bool `query:"keep_secrets" json:"-"`
-
-	// Configuration has the settings to change in its `shared` section. All others keep their values.
-	Configuration []byte `body:"application/yaml,application/json" json:"-"`
-}
-
-func (q *SettingsRequest) validate() error {
-	if q.IfIndex != nil && *q.IfIndex == "" {
-		return invalidField("if_index", "if_index is empty: must be the index from a dry run")
-	}
-	if q.RevertTo != nil && (*q.RevertTo == "" || len(q.Configuration) > 0) {
-		return invalidField("revert_to", "revert_to requires an index or a time, and no body")
-	}
-	if q.KeepSecrets && q.IfIndex == nil {
-		return invalidField("keep_secrets", "keep_secrets requires if_index: pass the index from GET /api/v1/settings")
-	}
-	return checkReason(q.Reason)
 }
 
 // maxSettingsAttempts limits how often a change is repeated because of concurrent changes.
 const maxSettingsAttempts = 10
 
-func (s *Server) changeSettings(c *call, q *SettingsRequest) (Settings, error) {
+func (s *Server) changeSettings(c *call, q *api.SettingsRequest) (api.Settings, error) {
 	if q.KeepSecrets {
 		if err := s.restoreSecrets(c, q); err != nil {
-			return Settings{}, err
+			return api.Settings{}, err
 		}
 	}
 	text, doubts, err := s.requestedSettings(c, q)
 	if err != nil {
-		return Settings{}, historyError(err)
+		return api.Settings{}, historyError(err)
 	}
 	warnings := s.cfg.Versions.warningsAbout(q.Configuration)
 	s.settingsMu.Lock() // so that the changes on one replica do not fail each other's guards
 	defer s.settingsMu.Unlock()
 	for attempt := 1; ; attempt++ {
 		if err := c.begin(); err != nil {
-			return Settings{}, err
+			return api.Settings{}, err
 		}
 		out, err := s.tryChangeSettings(c, q, text)
 		if isGuardFailure(err) && attempt < maxSettingsAttempts {
@@ -130,9 +73,9 @@ func (s *Server) changeSettings(c *call, q *SettingsRequest) (Settings, error) {
 
 // restoreSecrets replaces the masks in the body of q. Errors and warnings quote the body, so this is
 // only for those who may learn the secrets.
-func (s *Server) restoreSecrets(c *call, q *SettingsRequest) error {
-	if c.user.role != roleAdmin {
-		return invalidField("keep_secrets", "keep_secrets requires the admin role: omit it, and send the secrets")
+func (s *Server) restoreSecrets(c *call, q *api.SettingsRequest) error {
+	if c.user.role != api.RoleAdmin {
+		return api.InvalidField("keep_secrets", "keep_secrets requires the admin role: omit it, and send the secrets")
 	}
 	st, _, err := s.cfg.Versions.Base(*q.IfIndex, c.disclosure())
 	if err == nil {
@@ -142,16 +85,16 @@ func (s *Server) restoreSecrets(c *call, q *SettingsRequest) error {
 }
 
 func isGuardFailure(err error) bool {
-	refusal, ok := errors.AsType[*Refused](err)
+	refusal, ok := errors.AsType[*api.Refused](err)
 	return ok && refusal.Detail == fsm.GuardFailed
 }
 
 // requestedSettings returns the configuration to apply.
-func (s *Server) requestedSettings(c *call, q *SettingsRequest) (text []byte, warnings []string, err error) {
+func (s *Server) requestedSettings(c *call, q *api.SettingsRequest) (text []byte, warnings []string, err error) {
 	versions := s.cfg.Versions
 	if q.RevertTo != nil {
-		if c.user.role != roleAdmin { // errors and warnings would quote the earlier values
-			return nil, nil, invalidField("revert_to", "revert_to requires the admin role, even in a dry run: to see what has changed, use `quorate config history --diff`")
+		if c.user.role != api.RoleAdmin { // errors and warnings would quote the earlier values
+			return nil, nil, api.InvalidField("revert_to", "revert_to requires the admin role, even in a dry run: to see what has changed, use `quorate config history --diff`")
 		}
 		return versions.TextAt(*q.RevertTo)
 	}
@@ -181,7 +124,7 @@ func (v *SettingsVersions) prepare(body []byte, prune bool) ([]byte, error) {
 }
 
 // tryChangeSettings makes one attempt to apply a configuration to the state of the call.
-func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (out Settings, err error) {
+func (s *Server) tryChangeSettings(c *call, q *api.SettingsRequest, text []byte) (out api.Settings, err error) {
 	ifIndex := ""
 	if q.IfIndex != nil {
 		ifIndex = *q.IfIndex
@@ -193,7 +136,7 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	out.BaseIndex = baseIndex
 	out.Unmet = []string{}
 	out.Doubts = []string{}
-	if c.user.role != roleAdmin {
+	if c.user.role != api.RoleAdmin {
 		if st, err = s.stateForDryRun(st, text, &out); err != nil {
 			return out, err
 		}
@@ -226,8 +169,8 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 		out.NeedsForce = true
 		out.Doubts = append(out.Doubts, "shared.sites: this change takes applications from their clients, so it requires --force")
 	}
-	if refusal, ok := errors.AsType[*Refused](rejection); ok && strings.HasPrefix(refusal.Detail, "shared.sites") {
-		return out, errorResponse(rejection).In("shared.sites") // so that the CLI can add the line
+	if refusal, ok := errors.AsType[*api.Refused](rejection); ok && strings.HasPrefix(refusal.Detail, "shared.sites") {
+		return out, api.ErrorResponse(rejection).In("shared.sites") // so that the CLI can add the line
 	}
 	if rejection != nil {
 		return out, rejection
@@ -236,7 +179,7 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	if err != nil {
 		return out, err
 	}
-	if c.user.role != roleAdmin { // otherwise the masks in a changed rule would appear as changed lines
+	if c.user.role != api.RoleAdmin { // otherwise the masks in a changed rule would appear as changed lines
 		st = fsm.NoValues.State(st)
 		after = fsm.NoValues.State(after)
 	}
@@ -246,7 +189,7 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 
 // stateForDryRun returns the state against which a role below admin tries a configuration. It has none of
 // the cluster's values, so no message can quote one, and "no change" cannot confirm a guess.
-func (s *Server) stateForDryRun(st *fsm.State, text []byte, out *Settings) (*fsm.State, error) {
+func (s *Server) stateForDryRun(st *fsm.State, text []byte, out *api.Settings) (*fsm.State, error) {
 	masked := fsm.NoValues.State(st)
 	next, _, err := s.cfg.Operate.Settle(text, masked.Settings())
 	if err != nil {
@@ -259,7 +202,7 @@ func (s *Server) stateForDryRun(st *fsm.State, text []byte, out *Settings) (*fsm
 }
 
 // planSettings returns the commands that apply a configuration to st, and describes them in out.
-func (s *Server) planSettings(st *fsm.State, text []byte, out *Settings) ([]fsm.Command, error) {
+func (s *Server) planSettings(st *fsm.State, text []byte, out *api.Settings) ([]fsm.Command, error) {
 	next, changes, err := s.cfg.Operate.Settle(text, st.Settings())
 	if err != nil {
 		return nil, err
@@ -268,7 +211,7 @@ func (s *Server) planSettings(st *fsm.State, text []byte, out *Settings) ([]fsm.
 	if err != nil {
 		return nil, err
 	}
-	out.Changes = append(append([]SettingChange{}, changes...), workerChanges...)
+	out.Changes = append(append([]api.SettingChange{}, changes...), workerChanges...)
 	if slices.ContainsFunc(changes, changesRules) {
 		out.Unmet = append(out.Unmet, s.cfg.Operate.Unmet(next)...)
 	}
@@ -278,13 +221,13 @@ func (s *Server) planSettings(st *fsm.State, text []byte, out *Settings) ([]fsm.
 	return commands, nil
 }
 
-func changesRules(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }
+func changesRules(c api.SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }
 
-func changesSites(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.sites") }
+func changesSites(c api.SettingChange) bool { return strings.HasPrefix(c.Key, "shared.sites") }
 
 // refuseSites returns the error for a change of sites that makes the given applications unavailable.
 func refuseSites(lost []string) error {
-	return &Refused{
+	return &api.Refused{
 		Detail: "after this change of shared.sites, clients would no longer reach " + textfmt.Some(lost, 20),
 		Hint: "Declare a site for each of them, or first move their workers to the site's balancer. " +
 			"--dry-run shows the details, and " + forceHint,

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -33,17 +34,17 @@ func newSettingsAPI(t *testing.T) *settingsAPI {
 	return a
 }
 
-func settleStatus(text []byte, now *fsm.Settings) (*fsm.Settings, []SettingChange, error) {
+func settleStatus(text []byte, now *fsm.Settings) (*fsm.Settings, []api.SettingChange, error) {
 	status, err := strconv.Atoi(string(text))
 	if err != nil {
-		return nil, nil, InvalidRequestError{Field: "shared", Err: err}
+		return nil, nil, api.InvalidRequestError{Field: "shared", Err: err}
 	}
 	if status == now.NoContextStatus {
 		return now, nil, nil
 	}
 	next := *now
 	next.NoContextStatus = status
-	return &next, []SettingChange{{Key: "shared.no_context_status", To: string(text)}}, nil
+	return &next, []api.SettingChange{{Key: "shared.no_context_status", To: string(text)}}, nil
 }
 
 // commit implements Fixed.Together. Like a leader, it checks the guard of the first command.
@@ -57,7 +58,7 @@ func (a *settingsAPI) commit(_ context.Context, commands []fsm.Command, dry bool
 	}
 	for _, c := range commands {
 		if c.IsGuarded() && !a.cluster.state().Satisfies(&c) {
-			return 0, &Refused{Detail: fsm.GuardFailed}
+			return 0, &api.Refused{Detail: fsm.GuardFailed}
 		}
 		c.Unguard()
 		a.cluster.mustApply(a.t, c)
@@ -93,7 +94,7 @@ func TestSettingsChangeGivesUpAfterTenConflicts(t *testing.T) {
 }
 
 func TestSettingsChangeIsNotRetriedAfterOtherErrors(t *testing.T) {
-	for status, cause := range map[int]error{409: &Refused{Detail: "too large"}, 503: errors.New("no leader")} {
+	for status, cause := range map[int]error{409: &api.Refused{Detail: "too large"}, 503: errors.New("no leader")} {
 		a := newSettingsAPI(t)
 		a.cfg.Operate.Fixed.Together = func(context.Context, []fsm.Command, bool) (uint64, error) {
 			a.attempts++
@@ -112,16 +113,16 @@ func TestSettingsThatTheStateRejectsAreNotProposed(t *testing.T) {
 
 func TestSettingsResponseDescribesTheChange(t *testing.T) {
 	none, doubts := []string{}, []string{"a doubt"}
-	changes := []SettingChange{{Key: "shared.no_context_status", To: "410"}}
+	changes := []api.SettingChange{{Key: "shared.no_context_status", To: "410"}}
 	for _, c := range []struct {
 		query, body string
-		want        Settings
+		want        api.Settings
 		stored      int
 	}{
-		{"", "410", Settings{Index: 7, Changes: changes, Diff: "404 -> 410", Doubts: doubts, Unconfirmed: unconfirmed}, 410},
-		{"?dry_run=true", "410", Settings{Changes: changes, Diff: "404 -> 410", Doubts: doubts, Unconfirmed: none}, 404},
-		{"", "404", Settings{Changes: []SettingChange{}, Doubts: none, Unconfirmed: none}, 404},
-		{"?dry_run=true", "404", Settings{Changes: []SettingChange{}, Doubts: doubts, Unconfirmed: none}, 404},
+		{"", "410", api.Settings{Index: 7, Changes: changes, Diff: "404 -> 410", Doubts: doubts, Unconfirmed: unconfirmed}, 410},
+		{"?dry_run=true", "410", api.Settings{Changes: changes, Diff: "404 -> 410", Doubts: doubts, Unconfirmed: none}, 404},
+		{"", "404", api.Settings{Changes: []api.SettingChange{}, Doubts: none, Unconfirmed: none}, 404},
+		{"?dry_run=true", "404", api.Settings{Changes: []api.SettingChange{}, Doubts: doubts, Unconfirmed: none}, 404},
 	} {
 		a := newSettingsAPI(t)
 		c.want.BaseIndex, c.want.Unmet = 5, none
@@ -132,10 +133,10 @@ func TestSettingsResponseDescribesTheChange(t *testing.T) {
 
 func TestChangedRulesReportUnmetRequirements(t *testing.T) {
 	a := newSettingsAPI(t)
-	a.cfg.Operate.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []SettingChange, error) {
-		return now, []SettingChange{{Key: "shared.rules[0].port"}}, nil
+	a.cfg.Operate.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []api.SettingChange, error) {
+		return now, []api.SettingChange{{Key: "shared.rules[0].port"}}, nil
 	}
-	wantEqual(t, "unmet", decodeReply[Settings](a.call("POST /api/v1/settings", "x"), 200).Unmet, []string{"port 8443"})
+	wantEqual(t, "unmet", decodeReply[api.Settings](a.call("POST /api/v1/settings", "x"), 200).Unmet, []string{"port 8443"})
 }
 
 func TestStaticWorkersChangeTogetherWithTheSettings(t *testing.T) {
@@ -145,11 +146,11 @@ func TestStaticWorkersChangeTogetherWithTheSettings(t *testing.T) {
 		{"", "404", "DROP (not listed) "},
 	} {
 		a := newSettingsAPI(t)
-		a.cfg.Operate.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []SettingChange, error) {
-			return []fsm.Command{{Op: fsm.OpDrop, Route: "app-3", Reason: "not listed"}}, []SettingChange{{Key: "shared.workers"}}, nil
+		a.cfg.Operate.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []api.SettingChange, error) {
+			return []fsm.Command{{Op: fsm.OpDrop, Route: "app-3", Reason: "not listed"}}, []api.SettingChange{{Key: "shared.workers"}}, nil
 		}
 		r := a.call("POST /api/v1/settings"+c.query, c.body)
-		changes := decodeReply[Settings](r, 200).Changes
+		changes := decodeReply[api.Settings](r, 200).Changes
 		wantEqual(t, "the last change", changes[len(changes)-1].Key, "shared.workers")
 		got := ""
 		for _, command := range r.commands {
@@ -166,8 +167,8 @@ func TestInvalidSettingsRequestChangesNothing(t *testing.T) {
 	a.call("POST /api/v1/settings?revert_to=", "").wantRejected(400, "revert_to")
 	a.call("POST /api/v1/settings?revert_to=3", "410").wantRejected(400, "revert_to")
 	a.call("POST /api/v1/settings", "gone").wantRejected(400, "shared")
-	a.cfg.Operate.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []SettingChange, error) {
-		return nil, nil, invalidField("shared.workers", "too many")
+	a.cfg.Operate.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []api.SettingChange, error) {
+		return nil, nil, api.InvalidField("shared.workers", "too many")
 	}
 	a.call("POST /api/v1/settings", "410").wantRejected(400, "shared.workers")
 }
@@ -176,7 +177,7 @@ func TestIfIndexRefusesAChangeOfOutdatedSettings(t *testing.T) {
 	a := newSettingsAPI(t)
 	a.cfg.Versions.Base = func(ifIndex string, _ fsm.Disclosure) (*fsm.State, uint64, error) {
 		if ifIndex != "5" {
-			return nil, 0, &Refused{Detail: "changed since " + ifIndex}
+			return nil, 0, &api.Refused{Detail: "changed since " + ifIndex}
 		}
 		return a.cluster.state(), 5, nil
 	}
@@ -188,8 +189,8 @@ func TestKeepSecretsAppliesTheRestoredBody(t *testing.T) {
 	a := newSettingsAPI(t)
 	a.cfg.Versions.KeepSecrets = func([]byte, *fsm.State) []byte { return []byte("421") }
 	a.call("POST /api/v1/settings?keep_secrets=true", "*").wantRejected(400, "keep_secrets")
-	viewer := &call{user: caller{role: roleView}}
-	if err := a.restoreSecrets(viewer, &SettingsRequest{IfIndex: new("5")}); err == nil {
+	viewer := &call{user: caller{role: api.RoleView}}
+	if err := a.restoreSecrets(viewer, &api.SettingsRequest{IfIndex: new("5")}); err == nil {
 		t.Error("the view role has restored secrets, which errors can quote")
 	}
 	a.call("POST /api/v1/settings?keep_secrets=true&if_index=5", "*").wantStatus(200)
@@ -203,7 +204,7 @@ func TestPruneAppliesTheCompletedSettings(t *testing.T) {
 	a.cfg.Versions.Complete = func([]byte) ([]byte, error) { return []byte("421"), nil }
 	a.cfg.Versions.Check = func(text []byte, prune bool) error {
 		if prune && string(text) == "411" {
-			return invalidField("shared", "incomplete")
+			return api.InvalidField("shared", "incomplete")
 		}
 		return nil
 	}
@@ -223,18 +224,18 @@ func TestRevertAppliesEarlierSettingsWithTheirWarnings(t *testing.T) {
 		return []byte("410"), []string{"secrets are kept"}, nil
 	}
 	a.call("POST /api/v1/settings?revert_to=2", "").wantRejected(503, "")
-	result := decodeReply[Settings](a.call("POST /api/v1/settings?revert_to=3", ""), 200)
+	result := decodeReply[api.Settings](a.call("POST /api/v1/settings?revert_to=3", ""), 200)
 	wantEqual(t, "doubts", result.Doubts, []string{"a doubt", "secrets are kept"})
 	wantEqual(t, "the setting", a.storedStatus(), 410)
 }
 
 func TestSettingsHistoryLimitIsValidated(t *testing.T) {
 	a := newSettingsAPI(t)
-	a.cfg.Versions.History = func(limit int, withDiff bool, _ fsm.Disclosure) SettingsHistory {
-		return SettingsHistory{Changes: []SettingsEntry{{Summary: fmt.Sprint(limit, withDiff)}}}
+	a.cfg.Versions.History = func(limit int, withDiff bool, _ fsm.Disclosure) api.SettingsHistory {
+		return api.SettingsHistory{Changes: []api.SettingsEntry{{Summary: fmt.Sprint(limit, withDiff)}}}
 	}
 	for query, want := range map[string]string{"": "20 false", "limit=1&diff=true": "1 true", "limit=1000&diff=false": "1000 false"} {
-		wantBody(a.call("GET /api/v1/settings/history?"+query, ""), SettingsHistory{Changes: []SettingsEntry{{Summary: want}}})
+		wantBody(a.call("GET /api/v1/settings/history?"+query, ""), api.SettingsHistory{Changes: []api.SettingsEntry{{Summary: want}}})
 	}
 	for _, limit := range []string{"0", "1001", "all"} {
 		a.call("GET /api/v1/settings/history?limit="+limit, "").wantError(400, "limit")
@@ -262,9 +263,9 @@ func TestSettingsResponseHasTheWarningsAboutItsBody(t *testing.T) {
 	a := newSettingsAPI(t)
 	a.cfg.Versions.Warnings = func(text []byte) []string { return []string{"about " + string(text)} }
 	a.cfg.Versions.TextAt = func(string) ([]byte, []string, error) { return []byte("404"), nil, nil }
-	got := decodeReply[Settings](a.call("POST /api/v1/settings", "410"), 200)
+	got := decodeReply[api.Settings](a.call("POST /api/v1/settings", "410"), 200)
 	wantEqual(t, "the warnings", got.Warnings, []string{"about 410"})
 	wantEqual(t, "the doubts", got.Doubts, []string{"a doubt"})
-	got = decodeReply[Settings](a.call("POST /api/v1/settings?revert_to=1", ""), 200)
+	got = decodeReply[api.Settings](a.call("POST /api/v1/settings?revert_to=1", ""), 200)
 	wantEqual(t, "the warnings of a revert", len(got.Warnings), 0)
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -9,7 +10,7 @@ const forceHint = "--force (force=true in the API) applies the change anyway"
 
 // checkHazards refuses commands that send requests to another site or past an access rule, or that leave out workers.
 // For a dry run or a forced change, it describes them in out instead.
-func (s *Server) checkHazards(st, after *fsm.State, text []byte, q *SettingsRequest, out *Settings) error {
+func (s *Server) checkHazards(st, after *fsm.State, text []byte, q *api.SettingsRequest, out *api.Settings) error {
 	hazards := append(s.cfg.Operate.Hazards(st, after), s.cfg.Operate.Fixed.Hazards(text, st, after)...)
 	if len(hazards) == 0 {
 		return nil

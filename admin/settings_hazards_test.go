@@ -3,6 +3,7 @@ package admin
 import (
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -16,16 +17,16 @@ func TestHazardsRequireForce(t *testing.T) {
 	const needsForce = "this change has the hazards above, so it requires --force"
 	for name, c := range map[string]struct {
 		hazards int
-		request SettingsRequest
+		request api.SettingsRequest
 		hint    string // of the refusal
-		want    Settings
+		want    api.Settings
 	}{
 		"none":             {},
 		"one":              {hazards: 1, hint: "Close a. " + forceHint},
 		"two":              {hazards: 2, hint: "Close a. --dry-run lists further hazards, and " + forceHint},
-		"forced":           {hazards: 2, request: SettingsRequest{Force: true}, want: Settings{Doubts: []string{first, second}}},
-		"a dry run":        {hazards: 1, request: SettingsRequest{DryRun: true}, want: Settings{Doubts: []string{first, needsForce}, NeedsForce: true}},
-		"a forced dry run": {hazards: 1, request: SettingsRequest{DryRun: true, Force: true}, want: Settings{Doubts: []string{first}}},
+		"forced":           {hazards: 2, request: api.SettingsRequest{Force: true}, want: api.Settings{Doubts: []string{first, second}}},
+		"a dry run":        {hazards: 1, request: api.SettingsRequest{DryRun: true}, want: api.Settings{Doubts: []string{first, needsForce}, NeedsForce: true}},
+		"a forced dry run": {hazards: 1, request: api.SettingsRequest{DryRun: true, Force: true}, want: api.Settings{Doubts: []string{first}}},
 	} {
 		a := newTestAPI(t, func(config *Config) {
 			config.Operate.Hazards = func(before, after *fsm.State) []*endpoint.Error {
@@ -34,7 +35,7 @@ func TestHazardsRequireForce(t *testing.T) {
 				return hazards[:c.hazards]
 			}
 		})
-		var got Settings
+		var got api.Settings
 		before := a.cluster.state()
 		after := previewAsOperator(before, []fsm.Command{{Op: fsm.OpHold, Route: "app-1"}})
 		err := a.checkHazards(before, after, nil, &c.request, &got)

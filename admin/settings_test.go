@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -28,10 +29,10 @@ func checkDryRunOfSecret(t *testing.T, key string) {
 	}
 	s := startFullServer(t, func(c *Config) {
 		withTokens(c)
-		c.Operate.Settle = func(body []byte, now *fsm.Settings) (next *fsm.Settings, changes []SettingChange, err error) {
+		c.Operate.Settle = func(body []byte, now *fsm.Settings) (next *fsm.Settings, changes []api.SettingChange, err error) {
 			prefix, secret, _ := strings.Cut(string(body), " ")
 			if next = withSecret(now, prefix, secret); len(now.Differences(next)) > 0 {
-				changes = []SettingChange{{Key: key}}
+				changes = []api.SettingChange{{Key: key}}
 			}
 			return next, changes, nil
 		}

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -18,8 +19,8 @@ import (
 func newTokenAPI(t *testing.T) *testAPI {
 	return newTestAPI(t, func(c *Config) {
 		withTokens(c)
-		c.Events = func(ctx context.Context, _ Since) (iter.Seq[Event], error) {
-			return func(func(Event) bool) { <-ctx.Done() }, nil
+		c.Events = func(ctx context.Context, _ api.Since) (iter.Seq[api.Event], error) {
+			return func(func(api.Event) bool) { <-ctx.Done() }, nil
 		}
 	})
 }
@@ -28,7 +29,7 @@ func newTokenAPI(t *testing.T) *testAPI {
 func (a *testAPI) addToken(name, role string, lifetime time.Duration) string {
 	a.t.Helper()
 	body := fmt.Sprintf(`{"name": %q, "role": %q, "lifetime": %v}`, name, role, lifetime.Seconds())
-	return decodeReply[TokenChange](a.callAs("admin", "POST /api/v1/tokens", body), 200).Token
+	return decodeReply[api.TokenChange](a.callAs("admin", "POST /api/v1/tokens", body), 200).Token
 }
 
 // revokeToken revokes a replicated token, and notifies the server as a replica would.
@@ -51,8 +52,8 @@ const revokedComment = ": the token is no longer valid\n\n"
 func TestAddedTokenIsStoredOnlyAsAHash(t *testing.T) {
 	a := newTokenAPI(t)
 	r := a.callAs("admin", "POST /api/v1/tokens", `{"name": "alice", "role": "drain", "reason": "on call"}`)
-	secret := decodeReply[TokenChange](r, 200).Token
-	wantBody(r, TokenChange{Name: "alice", Token: secret, Index: 7, Required: true, Unconfirmed: unconfirmed})
+	secret := decodeReply[api.TokenChange](r, 200).Token
+	wantBody(r, api.TokenChange{Name: "alice", Token: secret, Index: 7, Required: true, Unconfirmed: unconfirmed})
 	wantEqual(t, "the reason", r.commands[0].Reason, "on call")
 
 	hash := fmt.Sprintf("%x", sha256.Sum256([]byte(secret)))
@@ -145,7 +146,7 @@ func TestRevocationEndsOnlyThatToken(t *testing.T) {
 		aliceStream, bobStream, fileStream := a.watchEvents(alice), a.watchEvents(bob), a.watchEvents("view")
 
 		r := a.callAs("admin", "POST /api/v1/tokens/revoke", `{"name": "alice", "reason": "left"}`)
-		wantBody(r, TokenChange{Name: "alice", Index: 7, Required: true, Unconfirmed: unconfirmed})
+		wantBody(r, api.TokenChange{Name: "alice", Index: 7, Required: true, Unconfirmed: unconfirmed})
 		wantEqual(t, "the reason", r.commands[0].Reason, "left")
 		a.TokensChanged()
 		wantEqual(t, "the end of the stream", <-aliceStream, revokedComment)
@@ -188,7 +189,7 @@ func TestTokenListShowsBothKindsWithTheirLastUse(t *testing.T) {
 		// The use of bob was by an earlier token with that name.
 		return map[string]time.Time{"alice": *at(alice.Since), "bob": *at(bob.Since - 1), "drain": *at(5000)}
 	}
-	wantBody(a.callAs("admin", "GET /api/v1/tokens", ""), Tokens{Required: true, Tokens: []TokenInfo{
+	wantBody(a.callAs("admin", "GET /api/v1/tokens", ""), api.Tokens{Required: true, Tokens: []api.TokenInfo{
 		{Name: "alice", Role: "drain", Added: at(alice.Since), By: "admin", Expires: at(alice.Expires), LastUsed: at(alice.Since)},
 		{Name: "bob", Role: "view", Added: at(bob.Since), By: "admin"},
 		{Name: "view", Role: "view", File: true},
@@ -199,8 +200,8 @@ func TestTokenListShowsBothKindsWithTheirLastUse(t *testing.T) {
 
 func TestTokensAreNotRequiredWithoutAFile(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) { c.TokenUses = func() map[string]time.Time { return nil } })
-	wantBody(a.call("GET /api/v1/tokens", ""), Tokens{Tokens: []TokenInfo{}})
-	added := decodeReply[TokenChange](a.call("POST /api/v1/tokens", `{"name": "alice", "role": "view"}`), 200)
+	wantBody(a.call("GET /api/v1/tokens", ""), api.Tokens{Tokens: []api.TokenInfo{}})
+	added := decodeReply[api.TokenChange](a.call("POST /api/v1/tokens", `{"name": "alice", "role": "view"}`), 200)
 	wantEqual(t, "required", added.Required, false)
 	a.callAs(added.Token, "POST /api/v1/workers/app-1/hold", "").wantStatus(200)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -31,18 +32,18 @@ func checkWorker(st *fsm.State, r fsm.JVMRoute, isEnding bool) error {
 	if (n != nil && n.Removed == 0) || (isEnding && st.Intent(r) != nil) {
 		return nil
 	}
-	return endpoint.Errorf(endpoint.NotFound, "no worker %q; %s", r, ThereAre("no workers are registered", workerNames(st))).In("route")
+	return endpoint.Errorf(endpoint.NotFound, "no worker %q; %s", r, api.ThereAre("no workers are registered", workerNames(st))).In("route")
 }
 
 // checkWorkerChange returns an error unless the worker and the application of a drain, hold or release exist.
-func checkWorkerChange(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) error {
+func checkWorkerChange(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) error {
 	if q.Page != "" {
-		return invalidField("page", "a maintenance page can be set only when an application is drained or put on hold on all workers")
+		return api.InvalidField("page", "a maintenance page can be set only when an application is drained or put on hold on all workers")
 	}
 	if err := checkWorker(st, r, op == fsm.OpRelease); err != nil || q.Context == "" {
 		return err
 	}
-	id, n := q.application(), st.Node(r)
+	id, n := q.Selector(), st.Node(r)
 	if n != nil && n.Context(id.Host, id.Path) != nil {
 		return nil
 	}

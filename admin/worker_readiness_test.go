@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
@@ -25,18 +26,20 @@ func TestReadinessProbesOnlyAWorkerWhoseContextsAreHeld(t *testing.T) {
 		"an unknown worker": {nil, "absent/ready", false, nil},
 	} {
 		a := newTestAPI(t, func(config *Config) {
-			config.Readiness = func(context.Context, fsm.JVMRoute, appid.ID, bool) Readiness { return Readiness{Ready: c.isReady} }
+			config.Readiness = func(context.Context, fsm.JVMRoute, appid.ID, bool) api.Readiness {
+				return api.Readiness{Ready: c.isReady}
+			}
 			config.Responds = func(_ context.Context, r fsm.JVMRoute) bool { return r == "app-1" }
 		})
 		for _, drain := range c.drains {
 			a.cluster.mustApply(t, drain)
 		}
-		wantEqual(t, name, decodeReply[Readiness](a.call("GET /api/v1/workers/"+c.target, ""), 200).Responds, c.want)
+		wantEqual(t, name, decodeReply[api.Readiness](a.call("GET /api/v1/workers/"+c.target, ""), 200).Responds, c.want)
 	}
 }
 
 func TestFailedProbePrecedesTheOtherReasons(t *testing.T) {
-	r := Readiness{Waiting: map[string]string{"lb1": "is drained"}, Responds: new(true)}
+	r := api.Readiness{Waiting: map[string]string{"lb1": "is drained"}, Responds: new(true)}
 	wantEqual(t, "after a response", r.Why(), "is drained (seen by lb1)")
 	r.Responds = new(false)
 	wantEqual(t, "without a response", r.Why(), "cannot be reached: it does not respond to a probe")

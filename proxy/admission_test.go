@@ -9,13 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/loopdetect"
 )
 
 // ExplainForTest is what `quorate why` runs.
-var ExplainForTest func(*Proxy, admin.WhyRequest) admin.Why
+var ExplainForTest func(*Proxy, api.WhyRequest) api.Why
 
 // An admissionCase is a request to which one stage of admission applies.
 type admissionCase struct {
@@ -95,7 +95,7 @@ func TestWhyAgreesWithRequests(t *testing.T) {
 			for range c.before {
 				send()
 			}
-			why := ExplainForTest(r.Proxy, admin.WhyRequest{Method: parts[0], Host: "localhost", Path: parts[1], Headers: parts[2:],
+			why := ExplainForTest(r.Proxy, api.WhyRequest{Method: parts[0], Host: "localhost", Path: parts[1], Headers: parts[2:],
 				Scheme: "http", Port: r.cfg.Listeners[0].Listener.Addr().(*net.TCPAddr).Port})
 			explained := why.Worker
 			if why.Status != nil {

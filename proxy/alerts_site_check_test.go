@@ -24,7 +24,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/admin"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
@@ -57,7 +58,7 @@ type site struct {
 	running sync.WaitGroup
 	memory  clusterstatus.Memory
 	view    clusterstatus.View
-	current admin.Status
+	current api.Status
 	console http.Handler        // the overview page
 	series  map[string][]string // the scraped values, in promtool's notation
 }
@@ -85,12 +86,12 @@ func startSite(t *testing.T, p pattern) *site {
 func (s *site) newOverview() http.Handler {
 	return console.New(console.Config{
 		Log:           slog.New(slog.DiscardHandler),
-		HeadlineParts: func(*admin.Status) (state, rest string) { return "", "" },
-		MayStop:       func(*admin.Status, *admin.Replica) (bool, string) { return false, "" },
-		Status:        func() admin.Status { return s.current },
-		Traffic:       func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
-		History:       func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
-		Workers: func() admin.Workers {
+		HeadlineParts: func(*api.Status) (state, rest string) { return "", "" },
+		MayStop:       func(*api.Status, *api.Replica) (bool, string) { return false, "" },
+		Status:        func() api.Status { return s.current },
+		Traffic:       func(context.Context) api.TrafficHistory { return api.TrafficHistory{} },
+		History:       func(api.HistoryQuery) (api.History, error) { return api.History{}, nil },
+		Workers: func() api.Workers {
 			workers, _ := s.view.Workers(raftnode.Applied{State: s.state}, nil)
 			return workers
 		},
@@ -161,7 +162,7 @@ func (s *site) run() {
 		s.running.Go(func() { s.send(f) })
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(s.Proxy, statusmetrics.Collector(func() (admin.Status, *fsm.State) { return s.current, s.state }))
+	registry.MustRegister(s.Proxy, statusmetrics.Collector(func() (api.Status, *fsm.State) { return s.current, s.state }))
 	const step = 5 * time.Second
 	wasFaulty := false
 	for now := time.Duration(0); now <= endAt; now += step {
@@ -228,7 +229,7 @@ func (s *site) scrape(registry *prometheus.Registry) {
 	values := map[string]string{}
 	if s.current.Clients == problem.ClientsServed {
 		values["status_says_served"] = "1"
-		if !slices.ContainsFunc(s.current.Problems, func(p admin.Problem) bool { return p.Context != "" }) {
+		if !slices.ContainsFunc(s.current.Problems, func(p api.Problem) bool { return p.Context != "" }) {
 			values["status_says_healthy"] = "1"
 		}
 	}

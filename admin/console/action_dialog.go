@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -30,18 +30,18 @@ type actionDialog struct {
 	Fields url.Values
 
 	Worker, Context, Alias string
-	Known                  *admin.Worker // the target worker; nil if it is not registered
-	Now                    admin.Drain   // the target's remaining traffic and its current drain or hold
-	Without                []string      // applications that no other worker serves
-	Also                   []string      // the worker's applications that have their own drain or hold
-	Leaderless             bool          // the cluster has no leader and would reject the change
+	Known                  *api.Worker // the target worker; nil if it is not registered
+	Now                    api.Drain   // the target's remaining traffic and its current drain or hold
+	Without                []string    // applications that no other worker serves
+	Also                   []string    // the worker's applications that have their own drain or hold
+	Leaderless             bool        // the cluster has no leader and would reject the change
 
 	Replica string
 	Member  replicaTarget
 	Address string // the floating IP address to move to Replica
 
-	Rollout     *admin.Rollout // nil if the application has none
-	IsAmbiguous bool           // several rollouts match
+	Rollout     *api.Rollout // nil if the application has none
+	IsAmbiguous bool         // several rollouts match
 }
 
 // actions describes each valid value of the "do" parameter.
@@ -49,31 +49,31 @@ var actions = map[string]struct {
 	title, command string
 	endpoint       endpoint.Description
 }{
-	"drain":          {"Drain", "drain", admin.DrainWorker.Describe()},
-	"hold":           {"Hold", "hold", admin.HoldWorker.Describe()},
-	"release":        {"Release", "release", admin.ReleaseWorker.Describe()},
-	"weight":         {"Set weight of", "workers weight", admin.SetWorkerWeight.Describe()},
-	"forget":         {"Forget", "contexts forget", admin.ForgetOutage.Describe()},
-	"add":            {"Add static worker", "workers add", admin.AddWorker.Describe()},
-	"remove":         {"Remove", "workers remove", admin.RemoveWorker.Describe()},
-	"lead":           {"Transfer leadership to", "replicas transfer", admin.TransferLeadership.Describe()},
-	"move":           {"Move the floating IP to", "floating-ips move", admin.MoveFloatingIP.Describe()},
-	"remove-replica": {"Remove replica", "replicas remove", admin.RemoveReplica.Describe()},
+	"drain":          {"Drain", "drain", api.DrainWorker.Describe()},
+	"hold":           {"Hold", "hold", api.HoldWorker.Describe()},
+	"release":        {"Release", "release", api.ReleaseWorker.Describe()},
+	"weight":         {"Set weight of", "workers weight", api.SetWorkerWeight.Describe()},
+	"forget":         {"Forget", "contexts forget", api.ForgetOutage.Describe()},
+	"add":            {"Add static worker", "workers add", api.AddWorker.Describe()},
+	"remove":         {"Remove", "workers remove", api.RemoveWorker.Describe()},
+	"lead":           {"Transfer leadership to", "replicas transfer", api.TransferLeadership.Describe()},
+	"move":           {"Move the floating IP to", "floating-ips move", api.MoveFloatingIP.Describe()},
+	"remove-replica": {"Remove replica", "replicas remove", api.RemoveReplica.Describe()},
 
-	"rollout-start":    {"Start a rollout", "rollout start", admin.StartRollout.Describe()},
-	"rollout-pause":    {"Pause the rollout", "rollout pause", admin.PauseRollout.Describe()},
-	"rollout-resume":   {"Resume the rollout", "rollout resume", admin.ResumeRollout.Describe()},
-	"rollout-overrule": {"Overrule the judgement", "rollout resume --skip-judgement", admin.ResumeRollout.Describe()},
-	"rollout-promote":  {"Promote the rollout", "rollout promote", admin.PromoteRollout.Describe()},
-	"rollout-rollback": {"Roll back the rollout", "rollout rollback", admin.RollBackRollout.Describe()},
-	"rollout-finish":   {"Finish the rollout", "rollout finish", admin.FinishRollout.Describe()},
+	"rollout-start":    {"Start a rollout", "rollout start", api.StartRollout.Describe()},
+	"rollout-pause":    {"Pause the rollout", "rollout pause", api.PauseRollout.Describe()},
+	"rollout-resume":   {"Resume the rollout", "rollout resume", api.ResumeRollout.Describe()},
+	"rollout-overrule": {"Overrule the judgement", "rollout resume --skip-judgement", api.ResumeRollout.Describe()},
+	"rollout-promote":  {"Promote the rollout", "rollout promote", api.PromoteRollout.Describe()},
+	"rollout-rollback": {"Roll back the rollout", "rollout rollback", api.RollBackRollout.Describe()},
+	"rollout-finish":   {"Finish the rollout", "rollout finish", api.FinishRollout.Describe()},
 }
 
 // applicationEndpoints replaces the endpoints of the actions if the target is an application on all workers.
 var applicationEndpoints = map[string]endpoint.Description{
-	"drain":   admin.DrainApplication.Describe(),
-	"hold":    admin.HoldApplication.Describe(),
-	"release": admin.ReleaseApplication.Describe(),
+	"drain":   api.DrainApplication.Describe(),
+	"hold":    api.HoldApplication.Describe(),
+	"release": api.ReleaseApplication.Describe(),
 }
 
 func (c *Console) loadActionDialog(q *request) (any, error) {
@@ -81,7 +81,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	a := &actionDialog{Do: v.Get("do"), Done: v.Has("done"), Fields: v, Worker: v.Get("worker"), Context: v.Get("context"), Alias: v.Get("alias"), Replica: v.Get("replica"), Address: v.Get("address")}
 	kind, known := actions[a.Do]
 	if !known {
-		return nil, admin.InvalidRequestError{Field: "do", Err: errors.New("do: must be one of " + strings.Join(slices.Sorted(maps.Keys(actions)), ", "))}
+		return nil, api.InvalidRequestError{Field: "do", Err: errors.New("do: must be one of " + strings.Join(slices.Sorted(maps.Keys(actions)), ", "))}
 	}
 	a.Title = kind.title
 	a.Role = kind.endpoint.Role
@@ -101,11 +101,11 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	case a.Do == "add":
 		a.Worker = v.Get("name") // the new worker's name; present once the form has been submitted
 	case a.Worker == "" && needsWorker:
-		return nil, admin.InvalidRequestError{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
+		return nil, api.InvalidRequestError{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
 	}
 	a.Leaderless = c.Status().Cluster.Leader == ""
 	list := c.Workers()
-	if i := slices.IndexFunc(list.Workers, func(w admin.Worker) bool { return w.Route == a.Worker }); i >= 0 {
+	if i := slices.IndexFunc(list.Workers, func(w api.Worker) bool { return w.Route == a.Worker }); i >= 0 {
 		a.Known = &list.Workers[i]
 	}
 	if a.Do == "forget" {
@@ -128,7 +128,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 
 // nameApplications replaces the paths of a worker's applications with their identities. A path stays if
 // several virtual hosts of the worker have it, unless the alias selects one.
-func nameApplications(w *admin.Worker, paths []string, alias string) (names []string) {
+func nameApplications(w *api.Worker, paths []string, alias string) (names []string) {
 	hosts := map[string][]string{}
 	for _, c := range w.Contexts {
 		hosts[c.Path] = append(hosts[c.Path], c.Host)
@@ -144,9 +144,9 @@ func nameApplications(w *admin.Worker, paths []string, alias string) (names []st
 }
 
 // setForgetStage determines the stage of the action that ends an application's outage.
-func (a *actionDialog) setForgetStage(outages []admin.Outage) {
+func (a *actionDialog) setForgetStage(outages []api.Outage) {
 	a.Stage = "done"
-	if !a.Done && slices.ContainsFunc(outages, func(o admin.Outage) bool { return o.Context == a.Context }) {
+	if !a.Done && slices.ContainsFunc(outages, func(o api.Outage) bool { return o.Context == a.Context }) {
 		a.Stage = "ask"
 	}
 }
@@ -201,11 +201,11 @@ func (a *actionDialog) Seen() string {
 func (a *actionDialog) apiRequest() string {
 	switch a.Do {
 	case "lead":
-		return admin.TransferLeadership.Request(admin.TransferRequest{To: a.Replica}).String()
+		return api.TransferLeadership.Request(api.TransferRequest{To: a.Replica}).String()
 	case "remove-replica":
-		return admin.RemoveReplica.Request(admin.RemoveReplicaRequest{Replica: a.Replica}).String()
+		return api.RemoveReplica.Request(api.RemoveReplicaRequest{Replica: a.Replica}).String()
 	case "move":
-		return admin.MoveFloatingIP.Request(admin.MoveRequest{Address: a.Address, To: a.Replica}).String()
+		return api.MoveFloatingIP.Request(api.MoveRequest{Address: a.Address, To: a.Replica}).String()
 	}
 	if e, ok := applicationEndpoints[a.Do]; ok && a.Worker == "" {
 		return e.Pattern()
@@ -236,7 +236,7 @@ func (a *actionDialog) Command() [3]string {
 func (a *actionDialog) Quiet() time.Duration { return a.Now.RequiredIdle() }
 
 // Clients returns the clients that keep the drain waiting.
-func (a *actionDialog) Clients() []admin.DrainClient { return a.Now.ActiveClients(a.Quiet()) }
+func (a *actionDialog) Clients() []api.DrainClient { return a.Now.ActiveClients(a.Quiet()) }
 
 // SessionWarning explains why sessions can outlast the drain, or returns "" if none can.
 func (a *actionDialog) SessionWarning() string { return a.Now.SessionWarning(a.Quiet()) }

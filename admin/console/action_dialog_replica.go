@@ -4,25 +4,25 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // replicaTarget describes the replica that is to become the leader or be removed.
 type replicaTarget struct {
-	*admin.Replica        // nil if the replica does not exist
-	Leader         string // name of the current leader
-	Answers        bool   // the target is the replica that serves this page
-	Refused        string // why the cluster would reject the action
-	Left           string // remaining voters and failure tolerance after the removal
+	*api.Replica        // nil if the replica does not exist
+	Leader       string // name of the current leader
+	Answers      bool   // the target is the replica that serves this page
+	Refused      string // why the cluster would reject the action
+	Left         string // remaining voters and failure tolerance after the removal
 }
 
 // setReplicaStage determines the stage of a leadership transfer or replica removal, and whether the
 // cluster would accept it.
-func (a *actionDialog) setReplicaStage(s *admin.Status) {
+func (a *actionDialog) setReplicaStage(s *api.Status) {
 	m := &a.Member
 	m.Leader, a.Stage = s.Cluster.Leader, "ask"
-	isTarget := func(r admin.Replica) bool {
+	isTarget := func(r api.Replica) bool {
 		return r.ID == a.Replica || textfmt.ShortID(r.ID) == a.Replica || r.Name == a.Replica
 	}
 	i := slices.IndexFunc(s.Replicas, isTarget)
@@ -50,7 +50,7 @@ func (a *actionDialog) setReplicaStage(s *admin.Status) {
 
 // checkRemoval determines whether the cluster would keep quorum without the replica, and sets
 // Refused or Left.
-func (m *replicaTarget) checkRemoval(s *admin.Status) {
+func (m *replicaTarget) checkRemoval(s *api.Status) {
 	var voters, live int
 	spare := false
 	for _, r := range s.Replicas {
@@ -79,13 +79,13 @@ func (m *replicaTarget) checkRemoval(s *admin.Status) {
 }
 
 // setMoveStage determines the stage of the move of a floating IP address.
-func (a *actionDialog) setMoveStage(s admin.Status) {
-	i := slices.IndexFunc(s.FloatingIPs, func(f admin.FloatingIP) bool { return f.Address == a.Address })
+func (a *actionDialog) setMoveStage(s api.Status) {
+	i := slices.IndexFunc(s.FloatingIPs, func(f api.FloatingIP) bool { return f.Address == a.Address })
 	a.Leaderless = s.Cluster.Leader == ""
 	switch {
-	case i < 0 || !slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Name == a.Replica }):
+	case i < 0 || !slices.ContainsFunc(s.Replicas, func(r api.Replica) bool { return r.Name == a.Replica }):
 		a.Stage = "nobody"
-	case s.FloatingIPs[i].Holder == a.Replica && s.FloatingIPs[i].State == admin.FloatingIPActive:
+	case s.FloatingIPs[i].Holder == a.Replica && s.FloatingIPs[i].State == api.FloatingIPActive:
 		a.Stage = "done"
 	case a.Done:
 		a.Stage = "running"

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
@@ -43,22 +44,22 @@ func newFakeCluster(t *testing.T, more ...fsm.Command) *fakeCluster {
 		historytest.Config("app-1", "", "http://10.0.1.21:8080"), historytest.Enable("app-1", "/shop", "/api"), historytest.Load("app-1", 100),
 		historytest.Config("app-2", "", "http://10.0.1.22:8080"), historytest.Enable("app-2", "/shop"), historytest.Load("app-2", 100),
 	}, more...)...)
-	workers := func() admin.Workers {
+	workers := func() api.Workers {
 		return stateview.WorkersOf(proxy.TableOf(f.currentState()), 7, time.UnixMilli(f.currentState().Time()))
 	}
 	status := sampleStatus()
 	pages := New(Config{
 		Replica: "lb1", Log: slog.New(slog.DiscardHandler),
-		HeadlineParts: func(*admin.Status) (string, string) { return "Healthy", "all." },
-		Status:        func() admin.Status { return status }, Workers: workers,
+		HeadlineParts: func(*api.Status) (string, string) { return "Healthy", "all." },
+		Status:        func() api.Status { return status }, Workers: workers,
 		Drained: f.drainStatus, UnservedWithout: f.unservedWithout, Counters: noCounters,
 	}).Pages()
 	f.url = startAdmin(t, admin.Config{Console: pages, Workers: workers, UnservedWithout: f.unservedWithout,
 		Impact: func(_, _ *fsm.State) []string { return nil },
 		Members: admin.Membership{
-			Remove: func(_ context.Context, name string) (admin.Removed, error) { return admin.Removed{Name: name}, nil },
-			Transfer: func(_ context.Context, name string) (admin.TransferResult, error) {
-				return admin.TransferResult{Name: name}, nil
+			Remove: func(_ context.Context, name string) (api.Removed, error) { return api.Removed{Name: name}, nil },
+			Transfer: func(_ context.Context, name string) (api.TransferResult, error) {
+				return api.TransferResult{Name: name}, nil
 			},
 		},
 		Operate: admin.Operations{
@@ -102,11 +103,11 @@ func (f *fakeCluster) unservedWithout(worker, path, alias string, others ...stri
 	return view.UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
 }
 
-func (f *fakeCluster) drainStatus(_ context.Context, r fsm.JVMRoute, id appid.ID) admin.Drain {
+func (f *fakeCluster) drainStatus(_ context.Context, r fsm.JVMRoute, id appid.ID) api.Drain {
 	route, path := string(r), string(id.Path)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	d := admin.Drain{Route: route, Context: path, Idle: f.idle, Silent: []string{}, Unconfirmed: []string{}}
+	d := api.Drain{Route: route, Context: path, Idle: f.idle, Silent: []string{}, Unconfirmed: []string{}}
 	if i := f.state.Intent(fsm.JVMRoute(route)); i != nil {
 		d.Hold = stateview.HoldOf(i.Hold)
 	}
@@ -241,9 +242,9 @@ func TestImpossibleActionHasNoForm(t *testing.T) {
 // A user with the view role sees the impact but no form. Without a leader, no user gets a form.
 func TestActionRequiresRoleAndLeader(t *testing.T) {
 	c := New(Config{
-		Status:          func() admin.Status { return admin.Status{} },
-		Workers:         func() admin.Workers { return admin.Workers{Workers: []admin.Worker{{Route: "app-1"}}} },
-		Drained:         func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} },
+		Status:          func() api.Status { return api.Status{} },
+		Workers:         func() api.Workers { return api.Workers{Workers: []api.Worker{{Route: "app-1"}}} },
+		Drained:         func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { return api.Drain{} },
 		UnservedWithout: nothingUnserved,
 	})
 	for address, want := range map[string]bool{"do=drain&worker=app-1 view": false, "do=drain&worker=app-1 drain": true, "do=remove&worker=app-1 drain": false, "do=remove&worker=app-1 admin": true} {
@@ -282,18 +283,18 @@ func TestDialogEscapesWorkerName(t *testing.T) {
 // A replica cannot be removed if the cluster needs it for quorum.
 func TestReplicaRemovalChecksQuorum(t *testing.T) {
 	for what, c := range map[string]struct {
-		change  func(*admin.Status)
+		change  func(*api.Status)
 		refused bool
 		want    string
 	}{
-		"all answer":        {func(*admin.Status) {}, false, "2 voters, failure tolerance 0"},
-		"another is dead":   {func(s *admin.Status) { s.Replicas[1].Reachable = false }, true, "1 of 2 voters"},
-		"it is dead itself": {func(s *admin.Status) { s.Replicas[2].Reachable = false }, false, "2 voters, failure tolerance 0"},
-		"a spare is there": {func(s *admin.Status) {
-			s.Replicas = append(s.Replicas, admin.Replica{ID: "4", Name: "lb4", Reachable: true})
+		"all answer":        {func(*api.Status) {}, false, "2 voters, failure tolerance 0"},
+		"another is dead":   {func(s *api.Status) { s.Replicas[1].Reachable = false }, true, "1 of 2 voters"},
+		"it is dead itself": {func(s *api.Status) { s.Replicas[2].Reachable = false }, false, "2 voters, failure tolerance 0"},
+		"a spare is there": {func(s *api.Status) {
+			s.Replicas = append(s.Replicas, api.Replica{ID: "4", Name: "lb4", Reachable: true})
 		}, false, "3 voters, failure tolerance 1"},
-		"it is the only one": {func(s *admin.Status) { s.Replicas = s.Replicas[2:] }, true, "the only voter"},
-		"no leader":          {func(s *admin.Status) { s.Cluster.Leader = "" }, true, "no leader"},
+		"it is the only one": {func(s *api.Status) { s.Replicas = s.Replicas[2:] }, true, "the only voter"},
+		"no leader":          {func(s *api.Status) { s.Cluster.Leader = "" }, true, "no leader"},
 	} {
 		s := sampleStatus()
 		c.change(&s)
@@ -306,20 +307,20 @@ func TestReplicaRemovalChecksQuorum(t *testing.T) {
 }
 
 func TestDialogShowsTheTrafficAndTheLossesOfItsTarget(t *testing.T) {
-	worker := admin.Worker{Route: "w1", Contexts: []admin.Context{
+	worker := api.Worker{Route: "w1", Contexts: []api.Context{
 		{Path: "/", Host: "a.example"}, {Path: "/", Host: "b.example"}, {Path: "/api", Host: "a.example"}}}
 	for query, want := range map[string]struct {
-		drain   admin.Drain
+		drain   api.Drain
 		without []string
 	}{
-		"context=/":                           {admin.Drain{Context: "/"}, nil},
-		"context=/&alias=B.example":           {admin.Drain{Context: "/", Alias: "b.example"}, nil},
-		"worker=w1":                           {admin.Drain{Route: "w1"}, []string{"/", "a.example/api"}},
-		"worker=w1&context=/&alias=b.example": {admin.Drain{Route: "w1", Context: "/", Alias: "b.example"}, []string{"b.example/"}},
+		"context=/":                           {api.Drain{Context: "/"}, nil},
+		"context=/&alias=B.example":           {api.Drain{Context: "/", Alias: "b.example"}, nil},
+		"worker=w1":                           {api.Drain{Route: "w1"}, []string{"/", "a.example/api"}},
+		"worker=w1&context=/&alias=b.example": {api.Drain{Route: "w1", Context: "/", Alias: "b.example"}, []string{"b.example/"}},
 	} {
-		q := requestFor("/act?do=drain&"+query, admin.Status{}, admin.Workers{Workers: []admin.Worker{worker}})
-		q.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) admin.Drain {
-			return admin.Drain{Route: string(r), Context: string(id.Path), Alias: id.Host}
+		q := requestFor("/act?do=drain&"+query, api.Status{}, api.Workers{Workers: []api.Worker{worker}})
+		q.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) api.Drain {
+			return api.Drain{Route: string(r), Context: string(id.Path), Alias: id.Host}
 		}
 		q.UnservedWithout = func(_, path, _ string, _ ...string) []string {
 			if path != "" {
@@ -334,6 +335,6 @@ func TestDialogShowsTheTrafficAndTheLossesOfItsTarget(t *testing.T) {
 }
 
 func TestRemainingTimeOfADrainIsUnknownDuringAPartition(t *testing.T) {
-	a := actionDialog{Now: admin.Drain{Partitioned: []string{"lb2"}}}
+	a := actionDialog{Now: api.Drain{Partitioned: []string{"lb2"}}}
 	wantEqual(t, "remaining time", a.Progress().Left, "unknown until all replicas respond")
 }

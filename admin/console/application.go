@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"
@@ -19,10 +19,10 @@ type applicationPage struct {
 	Name     string // the selector
 	Path     string
 	Hosts    []*application // one for each virtual host that has the path
-	Recent   admin.RecentRate
+	Recent   api.RecentRate
 	Outcomes []outcomeRow
 	Source   *failuresource.Source // where most failures come from, if the user may see that
-	Rollouts []admin.Rollout       // empty in a historical view
+	Rollouts []api.Rollout         // empty in a historical view
 	Waiting  int                   // the requests that wait for a worker
 	Queues   []overload.Usage      // one for each item of shared.applications with a limit
 	Charts   *charts               // nil in a historical view
@@ -74,13 +74,13 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	}
 	var all []applicationWorker
 	for _, row := range q.workerRows(&list) {
-		if i := slices.IndexFunc(row.Contexts, func(c admin.Context) bool { return !c.Displaced && isSelected(&c) }); i >= 0 {
+		if i := slices.IndexFunc(row.Contexts, func(c api.Context) bool { return !c.Displaced && isSelected(&c) }); i >= 0 {
 			row.setGrade()
 			all = append(all, applicationWorker{row, newWorkerApp(row.Worker, &row.Contexts[i])})
 		}
 	}
 	if q.At == "" {
-		p.Rollouts = slices.DeleteFunc(slices.Clone(q.Status().Rollouts), func(r admin.Rollout) bool { return !p.isCoveredBy(&r, all) })
+		p.Rollouts = slices.DeleteFunc(slices.Clone(q.Status().Rollouts), func(r api.Rollout) bool { return !p.isCoveredBy(&r, all) })
 	}
 	slices.SortFunc(all, func(a, b applicationWorker) int { return textfmt.Natural(a.Route, b.Route) })
 	p.Workers, p.Pager = paginate(q, all, maxApplicationRows)
@@ -105,11 +105,11 @@ func (q *request) findFailureSource(v *verdict) *failuresource.Source {
 }
 
 // identityPath returns the path in the identity of a context's application.
-func identityPath(c *admin.Context) fsm.Path { return fsm.Path(cmp.Or(c.SitePath, c.Path)) }
+func identityPath(c *api.Context) fsm.Path { return fsm.Path(cmp.Or(c.SitePath, c.Path)) }
 
 // identityOf returns the URL of a site for the name of its context, if that names no other application. Otherwise
 // it returns id.
-func identityOf(workers []admin.Worker, id appid.ID) appid.ID {
+func identityOf(workers []api.Worker, id appid.ID) appid.ID {
 	result := id
 	for i := range workers {
 		for _, c := range workers[i].Contexts {
@@ -132,7 +132,7 @@ func (p *applicationPage) hasContext(path string) bool {
 
 // contextFilter returns a predicate for the contexts that a selector matches. A wildcard alias counts
 // only if no worker has a closer one.
-func contextFilter(workers []admin.Worker, id appid.ID) func(*admin.Context) bool {
+func contextFilter(workers []api.Worker, id appid.ID) func(*api.Context) bool {
 	var all []appid.Deployment
 	for i := range workers {
 		for _, c := range workers[i].Contexts {
@@ -145,7 +145,7 @@ func contextFilter(workers []admin.Worker, id appid.ID) func(*admin.Context) boo
 	for _, d := range id.Receivers(all) {
 		receivers[strings.Join(d.Aliases, ",")] = true
 	}
-	return func(c *admin.Context) bool {
+	return func(c *api.Context) bool {
 		if identityPath(c) != id.Path {
 			return false
 		}
@@ -154,7 +154,7 @@ func contextFilter(workers []admin.Worker, id appid.ID) func(*admin.Context) boo
 }
 
 // isCoveredBy reports whether r is a rollout of the page's application, which has the given workers.
-func (p *applicationPage) isCoveredBy(r *admin.Rollout, workers []applicationWorker) bool {
+func (p *applicationPage) isCoveredBy(r *api.Rollout, workers []applicationWorker) bool {
 	if !p.hasContext(r.Context) {
 		return false
 	}

@@ -4,20 +4,20 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // An unavailableIndex finds the items of admin.Workers.Unavailable by context path and worker. The
 // worker is "" for an application that has none.
-type unavailableIndex map[string]map[string][]*admin.Unavailable
+type unavailableIndex map[string]map[string][]*api.Unavailable
 
-func indexUnavailable(list []admin.Unavailable) unavailableIndex {
+func indexUnavailable(list []api.Unavailable) unavailableIndex {
 	x := unavailableIndex{}
 	for i := range list {
 		u := &list[i]
 		if x[u.Context] == nil {
-			x[u.Context] = map[string][]*admin.Unavailable{}
+			x[u.Context] = map[string][]*api.Unavailable{}
 		}
 		workers := u.Workers
 		if len(workers) == 0 {
@@ -31,16 +31,16 @@ func indexUnavailable(list []admin.Unavailable) unavailableIndex {
 }
 
 // find returns the first item that concerns a, or nil.
-func (x unavailableIndex) find(a *application) *admin.Unavailable {
+func (x unavailableIndex) find(a *application) *api.Unavailable {
 	byWorker := x[a.Path]
 	if byWorker == nil {
 		return nil
 	}
-	var items []*admin.Unavailable
+	var items []*api.Unavailable
 	if a.Outage != nil {
 		items = append(items, byWorker[a.Outage.Worker]...)
 	} else if len(a.cells) == 0 {
-		isOtherSite := func(u *admin.Unavailable) bool { return isVacantSite(u) && u.Host != a.Host }
+		isOtherSite := func(u *api.Unavailable) bool { return isVacantSite(u) && u.Host != a.Host }
 		items = slices.DeleteFunc(slices.Clone(byWorker[""]), isOtherSite)
 	}
 	for _, cell := range a.cells {
@@ -64,10 +64,10 @@ func (x unavailableIndex) find(a *application) *admin.Unavailable {
 }
 
 // isVacantSite reports whether u is a declared site without workers.
-func isVacantSite(u *admin.Unavailable) bool { return u.Balancer != "" && u.Rule == "" }
+func isVacantSite(u *api.Unavailable) bool { return u.Balancer != "" && u.Rule == "" }
 
 // describeUnavailable explains which clients are not served, and why.
-func describeUnavailable(u *admin.Unavailable) string {
+func describeUnavailable(u *api.Unavailable) string {
 	switch {
 	case u.Replica != "":
 		return "not served by " + u.Replica + ": " + u.Why

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/errorrate"
@@ -36,11 +36,11 @@ func (s appState) Class() string {
 
 // A verdict is what the status says about an application that is not fine.
 type verdict struct {
-	admin.FailingApplication
+	api.FailingApplication
 	level errorrate.Level
 }
 
-func verdictsOf(sums admin.WorkerSums) (list []verdict) {
+func verdictsOf(sums api.WorkerSums) (list []verdict) {
 	for _, f := range sums.Failing {
 		list = append(list, verdict{f, errorrate.Failing})
 	}
@@ -52,7 +52,7 @@ func verdictsOf(sums admin.WorkerSums) (list []verdict) {
 
 // assess sets the traffic and the state of the application. The states Down, Failing and Affected only
 // show what the replica has reported. The failing argument is from its status, by identity.
-func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, failing map[string]*verdict) {
+func (a *application) assess(list *api.Workers, recent *api.RecentTraffic, failing map[string]*verdict) {
 	a.Recent = recent.Applications[a.Path]
 	if a.Alias != "" && recent.Sites != nil {
 		a.Recent = recent.Sites[a.Host+a.Path]
@@ -95,7 +95,7 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 }
 
 // coversAllNames reports whether a drain or hold on all workers leaves its application no host name.
-func coversAllNames(h *admin.Intent) bool {
+func coversAllNames(h *api.Intent) bool {
 	return h.Alias == "" || slices.Contains(h.OtherNames, fsm.AnyName)
 }
 
@@ -109,7 +109,7 @@ func (a *application) usesLastResort() bool {
 // application's workers.
 func (a *application) sharesErrorsOf(workers []string) bool {
 	return a.Alias == "" || slices.ContainsFunc(a.cells, func(c fleetCell) bool {
-		return slices.ContainsFunc(c.Workers, func(w *admin.Worker) bool { return slices.Contains(workers, w.Route) })
+		return slices.ContainsFunc(c.Workers, func(w *api.Worker) bool { return slices.Contains(workers, w.Route) })
 	})
 }
 
@@ -125,7 +125,7 @@ type workerNote struct {
 const causeWithoutSite = "without a site"
 
 // noteOn returns the note for a context of a worker. Its cause is empty if there is nothing to report.
-func noteOn(w *admin.Worker, c *admin.Context) workerNote {
+func noteOn(w *api.Worker, c *api.Context) workerNote {
 	n := workerNote{route: w.Route, class: "planned"}
 	_, ramping := w.SlowStart[c.Path]
 	switch o := c.Obstacles; {
@@ -252,16 +252,16 @@ func (a *application) describeRequests() (parts []string) {
 // failingRate returns the figures that explain the verdict. The pages show the last minute's error rate
 // beside the explanation, so that is preferred to the verdict's, which has another period and omits causes that
 // have ended. It does not apply if the verdict has left out background traffic, or counts requests without a response.
-func (a *application) failingRate() admin.Rate {
+func (a *application) failingRate() api.Rate {
 	f := a.failing
 	countsUnanswered := f.Cause == outcome.Abandoned || f.Cause == outcome.NoResponse
 	if a.Recent.Errors == 0 || f.Primary || countsUnanswered {
-		return admin.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}
+		return api.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}
 	}
 	return a.Recent.Rate
 }
 
-func describeErrors(rate admin.Rate, workers []string) string {
+func describeErrors(rate api.Rate, workers []string) string {
 	text := formatErrorShare(rate) + " of the application's requests fail"
 	if len(workers) > 0 {
 		text += ", most recently on " + firstNames(workers)

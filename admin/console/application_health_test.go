@@ -3,7 +3,7 @@ package console
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/outcome"
@@ -22,25 +22,25 @@ func TestNoteNamesTheObstacleOfAWorker(t *testing.T) {
 		{"up", eligibility.DeniesAll, workerNote{class: "bad", cause: "denying all requests"}},
 		{"up", eligibility.Withheld, workerNote{class: "planned", cause: "withheld by a rollout"}},
 	} {
-		wantEqual(t, c.status, noteOn(&admin.Worker{Status: c.status}, &admin.Context{Effective: enabled, Obstacles: c.obstacles}), c.want)
+		wantEqual(t, c.status, noteOn(&api.Worker{Status: c.status}, &api.Context{Effective: enabled, Obstacles: c.obstacles}), c.want)
 	}
 }
 
 func TestFailuresAreAttributedToTheirSite(t *testing.T) {
 	type states = map[string]appState
-	sites := []admin.Worker{siteWorker("w1", "a.example"), siteWorker("w2", "b.example")}
+	sites := []api.Worker{siteWorker("w1", "a.example"), siteWorker("w2", "b.example")}
 	for name, c := range map[string]struct {
-		workers []admin.Worker
-		failing admin.FailingApplication
+		workers []api.Worker
+		failing api.FailingApplication
 		want    states
 	}{
-		"by worker":                  {sites, admin.FailingApplication{Context: "/", Workers: []string{"w2"}}, states{"a.example/": appHealthy, "b.example/": appFailing}},
-		"by neither host nor worker": {sites, admin.FailingApplication{Context: "/"}, states{"a.example/": appHealthy, "b.example/": appHealthy}},
-		"the only site":              {sites[:1], admin.FailingApplication{Context: "/", Workers: []string{"gone"}}, states{"a.example/": appFailing}},
-		"vanished":                   {sites[:1], admin.FailingApplication{Context: "/api", Host: "a.example", Cause: outcome.Vanished}, states{"a.example/": appHealthy, "a.example/api": appFailing}},
-		"vanished and back":          {sites[:1], admin.FailingApplication{Context: "/", Host: "a.example", Cause: outcome.Vanished}, states{"a.example/": appFailing}},
+		"by worker":                  {sites, api.FailingApplication{Context: "/", Workers: []string{"w2"}}, states{"a.example/": appHealthy, "b.example/": appFailing}},
+		"by neither host nor worker": {sites, api.FailingApplication{Context: "/"}, states{"a.example/": appHealthy, "b.example/": appHealthy}},
+		"the only site":              {sites[:1], api.FailingApplication{Context: "/", Workers: []string{"gone"}}, states{"a.example/": appFailing}},
+		"vanished":                   {sites[:1], api.FailingApplication{Context: "/api", Host: "a.example", Cause: outcome.Vanished}, states{"a.example/": appHealthy, "a.example/api": appFailing}},
+		"vanished and back":          {sites[:1], api.FailingApplication{Context: "/", Host: "a.example", Cause: outcome.Vanished}, states{"a.example/": appFailing}},
 	} {
-		all := applicationsOn(groupIntoFleets(c.workers), &admin.Workers{Workers: c.workers}, admin.RecentTraffic{}, []verdict{{c.failing, errorrate.Failing}})
+		all := applicationsOn(groupIntoFleets(c.workers), &api.Workers{Workers: c.workers}, api.RecentTraffic{}, []verdict{{c.failing, errorrate.Failing}})
 		got := states{}
 		for _, a := range all {
 			got[a.Host+a.Path] = a.State
@@ -51,22 +51,22 @@ func TestFailuresAreAttributedToTheirSite(t *testing.T) {
 }
 
 func TestOnlySiteAtAPathHasAllOfItsTraffic(t *testing.T) {
-	rate := admin.RecentRate{Rate: admin.Rate{Requests: 5}}
-	recent := admin.RecentTraffic{Applications: map[string]admin.RecentRate{"/": rate}, Sites: map[string]admin.RecentRate{}}
-	list := admin.Workers{Workers: []admin.Worker{siteWorker("w1", "a.example")}}
+	rate := api.RecentRate{Rate: api.Rate{Requests: 5}}
+	recent := api.RecentTraffic{Applications: map[string]api.RecentRate{"/": rate}, Sites: map[string]api.RecentRate{}}
+	list := api.Workers{Workers: []api.Worker{siteWorker("w1", "a.example")}}
 	wantEqual(t, "traffic", applicationsOn(groupIntoFleets(list.Workers), &list, recent, nil)[0].Recent, rate)
 }
 
 func TestReasonOfAnOutageMentionsNeitherErrorsNorALastResort(t *testing.T) {
 	a := application{State: appDegraded, notes: []workerNote{{route: "w1", cause: "ejected", lastResort: true}}}
 	wantEqual(t, "degraded", a.Reason(), "w1 is ejected; traffic continues because no other worker is available")
-	a.State, a.Unavailable, a.failing = appDown, &admin.Unavailable{}, &verdict{admin.FailingApplication{Requests: 10, Errors: 10}, errorrate.Failing}
+	a.State, a.Unavailable, a.failing = appDown, &api.Unavailable{}, &verdict{api.FailingApplication{Requests: 10, Errors: 10}, errorrate.Failing}
 	wantEqual(t, "down", a.Reason(), "w1 is ejected")
 }
 
 func TestHistoricalViewOmitsCurrentFailures(t *testing.T) {
-	s := admin.Status{Workers: admin.WorkerSums{Failing: []admin.FailingApplication{{Context: "/"}}}}
-	wantEqual(t, "failing", requestFor("/applications?at=7", s, admin.Workers{}).failing(), nil)
+	s := api.Status{Workers: api.WorkerSums{Failing: []api.FailingApplication{{Context: "/"}}}}
+	wantEqual(t, "failing", requestFor("/applications?at=7", s, api.Workers{}).failing(), nil)
 }
 
 func TestDescriptionOfRequestsSaysWhatWasLeftOut(t *testing.T) {
@@ -94,7 +94,7 @@ func TestReasonHasTheErrorRateThatIsShownBesideIt(t *testing.T) {
 		"only primary requests":   {primary: true, errors: 9, want: "76%"},
 		"requests that still run": {cause: outcome.NoResponse, errors: 1, want: "76%"},
 	} {
-		a := application{failing: &verdict{FailingApplication: admin.FailingApplication{Requests: 100, Errors: 76, Cause: c.cause, Primary: c.primary}}}
+		a := application{failing: &verdict{FailingApplication: api.FailingApplication{Requests: 100, Errors: 76, Cause: c.cause, Primary: c.primary}}}
 		a.Recent.Requests, a.Recent.Errors = 100, c.errors
 		wantEqual(t, name, a.describeRequests()[0], c.want+" of the application's requests fail")
 	}

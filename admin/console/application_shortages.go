@@ -4,16 +4,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 )
 
 // withShortages sets the shortage of each application, and appends the applications that are expected
 // to have a worker but have none.
-func withShortages(all []*application, list *admin.Workers) []*application {
+func withShortages(all []*application, list *api.Workers) []*application {
 	for i := range list.Outages {
 		o := &list.Outages[i]
-		a := &application{Context: &admin.Context{Path: o.Context, SitePath: o.SitePath, Host: o.Host, Aliases: o.Aliases, More: o.More}, Outage: o}
+		a := &application{Context: &api.Context{Path: o.Context, SitePath: o.SitePath, Host: o.Host, Aliases: o.Aliases, More: o.More}, Outage: o}
 		a.nameBySite()
 		all = append(all, a)
 	}
@@ -26,7 +26,7 @@ func withShortages(all []*application, list *admin.Workers) []*application {
 	}
 	for i, s := range list.Shortages {
 		if s.Available == 0 && !index.assigned[i] {
-			a := &application{Context: &admin.Context{Path: s.Context, Host: appid.MainOf(s.Hosts...), Aliases: s.Hosts}}
+			a := &application{Context: &api.Context{Path: s.Context, Host: appid.MainOf(s.Hosts...), Aliases: s.Hosts}}
 			index.assign(a)
 			all = append(all, a)
 		}
@@ -35,10 +35,10 @@ func withShortages(all []*application, list *admin.Workers) []*application {
 }
 
 // withVacantSites appends the declared sites that have no worker.
-func withVacantSites(all []*application, list *admin.Workers) []*application {
+func withVacantSites(all []*application, list *api.Workers) []*application {
 	for _, u := range list.Unavailable {
 		if isVacantSite(&u) {
-			all = append(all, &application{Context: &admin.Context{Path: u.Context, Host: u.Host, Aliases: u.Hosts}})
+			all = append(all, &application{Context: &api.Context{Path: u.Context, Host: u.Host, Aliases: u.Hosts}})
 		}
 	}
 	return all
@@ -46,7 +46,7 @@ func withVacantSites(all []*application, list *admin.Workers) []*application {
 
 // A shortageIndex finds the shortages of an application among thousands with the same path.
 type shortageIndex struct {
-	list      []admin.Shortage
+	list      []api.Shortage
 	positions map[pathOnHost][]int
 	assigned  []bool // by position: the shortage applies to an application that was passed to assign
 }
@@ -54,7 +54,7 @@ type shortageIndex struct {
 // A pathOnHost is a context path and a host name in lower case, or "" for all hosts.
 type pathOnHost struct{ path, host string }
 
-func indexShortages(list []admin.Shortage) shortageIndex {
+func indexShortages(list []api.Shortage) shortageIndex {
 	x := shortageIndex{list, make(map[pathOnHost][]int, len(list)), make([]bool, len(list))}
 	for i, s := range list {
 		hosts := s.Hosts

@@ -1,7 +1,7 @@
 package console
 
 import (
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -16,7 +16,7 @@ type unroutedKey struct{ Path, Hosts, Balancer, Why string }
 // WorkerNames returns an abbreviated list of the workers.
 func (u *unroutedContext) WorkerNames() string { return textfmt.Some(u.workers, 3) }
 
-func unroutedContextsOn(workers []admin.Worker) (list []*unroutedContext) {
+func unroutedContextsOn(workers []api.Worker) (list []*unroutedContext) {
 	known := map[unroutedKey]*unroutedContext{}
 	for _, w := range workers {
 		for _, u := range w.Unrouted {

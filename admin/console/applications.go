@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -19,7 +19,7 @@ const (
 // applicationsPage is a matrix of applications and fleets (groups of workers that run the same
 // applications).
 type applicationsPage struct {
-	List         admin.Workers
+	List         api.Workers
 	Search       search
 	Total        int            // number of applications before filtering
 	Lines        []*application // table rows, worst first
@@ -28,22 +28,22 @@ type applicationsPage struct {
 	Pager        pager
 	Unrouted     []*unroutedContext // the first contexts that shared.sites keeps requests from
 	MoreUnrouted int
-	Missing      []*admin.Worker // workers with applications that were rejected for exceeding a limit
+	Missing      []*api.Worker // workers with applications that were rejected for exceeding a limit
 }
 
 // application is a context path on a virtual host, aggregated over all workers.
 type application struct {
-	*admin.Context        // the application as reported by its first worker
-	Alias          string // a host name to tell it apart; set only if other virtual hosts have the same path
-	contextPath    string // set if Path is that of a declared site, and the context is outside it
-	Total, Takes   int    // number of workers that run the application, and of those accepting new sessions
+	*api.Context        // the application as reported by its first worker
+	Alias        string // a host name to tell it apart; set only if other virtual hosts have the same path
+	contextPath  string // set if Path is that of a declared site, and the context is outside it
+	Total, Takes int    // number of workers that run the application, and of those accepting new sessions
 
 	State       appState
-	Recent      admin.RecentRate   // the last minute's traffic
-	Closed      *admin.Intent      // the drain or hold on all workers; nil if there is none
-	Outage      *admin.Outage      // set if the application has lost its last worker
-	Shortage    *admin.Shortage    // set if it has fewer workers than min_workers
-	Unavailable *admin.Unavailable // set if some or all of its clients are not served
+	Recent      api.RecentRate   // the last minute's traffic
+	Closed      *api.Intent      // the drain or hold on all workers; nil if there is none
+	Outage      *api.Outage      // set if the application has lost its last worker
+	Shortage    *api.Shortage    // set if it has fewer workers than min_workers
+	Unavailable *api.Unavailable // set if some or all of its clients are not served
 
 	failing *verdict // set if the status reports the application as failing or affected
 	notes   []workerNote
@@ -136,7 +136,7 @@ func (c *Console) loadApplications(q *request) (any, error) {
 		p.Fleets = p.Fleets[:maxFleets]
 	}
 	for _, f := range p.Fleets {
-		f.First = slices.MinFunc(f.Workers, func(a, b *admin.Worker) int { return textfmt.Natural(a.Route, b.Route) }).Route
+		f.First = slices.MinFunc(f.Workers, func(a, b *api.Worker) int { return textfmt.Natural(a.Route, b.Route) }).Route
 	}
 	for i := range list.Workers {
 		if w := &list.Workers[i]; len(w.Missing) > 0 && len(p.Missing) < maxMissing {
@@ -151,7 +151,7 @@ func (c *Console) loadApplications(q *request) (any, error) {
 
 // applicationsOn lists the applications of the fleets and those without workers, in no particular
 // order.
-func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTraffic, failing []verdict) (all []*application) {
+func applicationsOn(fleets []*fleet, list *api.Workers, recent api.RecentTraffic, failing []verdict) (all []*application) {
 	size := 0
 	for _, f := range fleets {
 		size += len(f.Workers[0].Contexts)
@@ -187,7 +187,7 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 	for _, f := range failing {
 		isListed := func(a *application) bool { return a.Path == f.Context && a.Host == f.Host }
 		if f.Cause == outcome.Vanished && !slices.ContainsFunc(all, isListed) {
-			all = append(all, &application{Context: &admin.Context{Path: f.Context, Host: f.Host, Aliases: textfmt.NonEmpty(f.Host)}})
+			all = append(all, &application{Context: &api.Context{Path: f.Context, Host: f.Host, Aliases: textfmt.NonEmpty(f.Host)}})
 			oneVHost = false
 		}
 	}

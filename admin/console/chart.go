@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/counters"
 )
 
@@ -41,7 +41,7 @@ type curve struct{ Kind, Path string }
 // replicaChart is a row of the per-replica traffic table.
 type replicaChart struct {
 	Name  string
-	Now   *admin.Rate // the latest interval; nil if the replica has no data for it
+	Now   *api.Rate // the latest interval; nil if the replica has no data for it
 	Curve string
 }
 
@@ -59,11 +59,11 @@ var chartRanges = []chartRange{
 
 // selectRange returns the named range. The default is 15 minutes, or 5 minutes if all requests
 // were made in that time.
-func selectRange(name string, h *admin.TrafficHistory) chartRange {
+func selectRange(name string, h *api.TrafficHistory) chartRange {
 	if i := slices.IndexFunc(chartRanges, func(r chartRange) bool { return r.Value == name }); i >= 0 {
 		return chartRanges[i]
 	}
-	first := slices.IndexFunc(h.All, func(r admin.Rate) bool { return r.Requests > 0 })
+	first := slices.IndexFunc(h.All, func(r api.Rate) bool { return r.Requests > 0 })
 	if first < 0 || time.Duration((len(h.All)-first)*h.Step)*time.Second <= chartRanges[0].length {
 		return chartRanges[0]
 	}
@@ -77,7 +77,7 @@ func (q *request) Charts() charts { return q.chartsOf(q.traffic()) }
 // page. The median is the mean of the replicas' medians, and p99 is the highest of theirs.
 func (q *request) seriesCharts(replicas []counters.Replica, filter ...string) charts {
 	all := q.traffic()
-	h := admin.TrafficHistory{Step: all.Step, End: all.End, All: make([]admin.Rate, len(all.All))}
+	h := api.TrafficHistory{Step: all.Step, End: all.End, All: make([]api.Rate, len(all.All))}
 	for _, r := range replicas {
 		for age, p := range r.Series[:min(len(r.Series), len(h.All))] {
 			sum := &h.All[len(h.All)-1-age]
@@ -100,8 +100,8 @@ func (q *request) seriesCharts(replicas []counters.Replica, filter ...string) ch
 
 // coverageOf marks the intervals of h for which a replica has no counters: those before it started, or all
 // if it did not respond.
-func coverageOf(r *counters.Replica, h *admin.TrafficHistory) admin.ReplicaHour {
-	hour := admin.ReplicaHour{Name: r.Name, Rates: make([]admin.Rate, len(h.All))}
+func coverageOf(r *counters.Replica, h *api.TrafficHistory) api.ReplicaHour {
+	hour := api.ReplicaHour{Name: r.Name, Rates: make([]api.Rate, len(h.All))}
 	for i := range hour.Rates {
 		start := h.End.Add(-time.Duration((len(h.All)-i)*h.Step) * time.Second)
 		hour.Rates[i].Partial = r.Error != "" || start.Before(r.Started)
@@ -109,7 +109,7 @@ func coverageOf(r *counters.Replica, h *admin.TrafficHistory) admin.ReplicaHour 
 	return hour
 }
 
-func (q *request) chartsOf(h *admin.TrafficHistory, filter ...string) (c charts) {
+func (q *request) chartsOf(h *api.TrafficHistory, filter ...string) (c charts) {
 	c.Page = q
 	period := selectRange(q.URL.Query().Get("range"), h)
 	for _, r := range chartRanges {
@@ -119,13 +119,13 @@ func (q *request) chartsOf(h *admin.TrafficHistory, filter ...string) (c charts)
 	step := time.Duration(max(h.Step, 1)) * time.Second
 	c.Steps = min(len(h.All), int(period.length/step))
 	start := h.End.Add(-time.Duration(c.Steps) * step)
-	values := func(rates []admin.Rate, field func(admin.Rate) float64) (list []float64) {
+	values := func(rates []api.Rate, field func(api.Rate) float64) (list []float64) {
 		for _, r := range rates[len(rates)-c.Steps:] {
 			list = append(list, field(r))
 		}
 		return list
 	}
-	requestRate := func(r admin.Rate) float64 { return r.Requests }
+	requestRate := func(r api.Rate) float64 { return r.Requests }
 	requests := values(h.All, requestRate)
 	if slices.Max(append(requests, 0)) == 0 {
 		return c
@@ -148,12 +148,12 @@ func (q *request) chartsOf(h *admin.TrafficHistory, filter ...string) (c charts)
 		x.Total = formatNumber(int(math.Round(sum)))
 		return x
 	}
-	p50 := values(h.All, func(r admin.Rate) float64 { return r.P50 })
-	p99 := values(h.All, func(r admin.Rate) float64 { return r.P99 })
+	p50 := values(h.All, func(r api.Rate) float64 { return r.P50 })
+	p99 := values(h.All, func(r api.Rate) float64 { return r.P99 })
 	top := max(roundUp(p99), 0.001)
 	c.All = []chart{
 		rateChart("Requests per second", "requests", requests),
-		rateChart("Errors per second", "errors", values(h.All, func(r admin.Rate) float64 { return r.Errors })),
+		rateChart("Errors per second", "errors", values(h.All, func(r api.Rate) float64 { return r.Errors })),
 		newChart("Latency", p99, top, formatSeconds, curve{"p50", stepPath(p50, top, true)}, curve{"p99", stepPath(p99, top, true)}),
 	}
 	c.All[1].List = q.ErrorsURL(filter...)
@@ -176,7 +176,7 @@ func (q *request) chartsOf(h *admin.TrafficHistory, filter ...string) (c charts)
 
 // markPartial sets Partial and Missing. It skips the intervals up to and including the first one
 // with data, because the replicas of a new cluster do not start at the same instant.
-func (c *charts) markPartial(h *admin.TrafficHistory) {
+func (c *charts) markPartial(h *api.TrafficHistory) {
 	var path strings.Builder
 	offset, started := len(h.All)-c.Steps, false
 	for i := range h.All {

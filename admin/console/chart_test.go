@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/counters"
 )
 
@@ -40,9 +40,9 @@ func TestRoundUp(t *testing.T) {
 // The page summarizes the charts in text, for the cluster and for each replica.
 func TestChartsHaveTextSummaries(t *testing.T) {
 	end := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
-	busy := []admin.Rate{{}, {Requests: 300, Errors: 2, P50: 0.004, P99: 1.5}, {Requests: 100, P50: 0.0042, P99: 0.038}}
-	hour := admin.TrafficHistory{Step: 15, End: end, All: busy, Replicas: []admin.ReplicaHour{{Name: "<lb1>", Rates: busy}, {Name: "lb2", Silent: true}}}
-	s := startConsole(t, func(c *Config) { c.Traffic = func(context.Context) admin.TrafficHistory { return hour } })
+	busy := []api.Rate{{}, {Requests: 300, Errors: 2, P50: 0.004, P99: 1.5}, {Requests: 100, P50: 0.0042, P99: 0.038}}
+	hour := api.TrafficHistory{Step: 15, End: end, All: busy, Replicas: []api.ReplicaHour{{Name: "<lb1>", Rates: busy}, {Name: "lb2", Silent: true}}}
+	s := startConsole(t, func(c *Config) { c.Traffic = func(context.Context) api.TrafficHistory { return hour } })
 	traffic := func() string {
 		_, body := get(t, s.URL+"/")
 		_, body, _ = strings.Cut(body, `<section id="traffic">`)
@@ -67,7 +67,7 @@ func TestChartsHaveTextSummaries(t *testing.T) {
 			t.Errorf("%s is missing in\n%s", want, body)
 		}
 	}
-	hour = admin.TrafficHistory{Step: 15, End: end, All: make([]admin.Rate, 240)}
+	hour = api.TrafficHistory{Step: 15, End: end, All: make([]api.Rate, 240)}
 	if body := traffic(); !strings.Contains(body, "No requests in this period.") || strings.Contains(body, "<svg") {
 		t.Errorf("without traffic:\n%s", body)
 	}
@@ -75,7 +75,7 @@ func TestChartsHaveTextSummaries(t *testing.T) {
 
 func TestApplicationAndWorkerChartsShadeMissingData(t *testing.T) {
 	end := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
-	hour := admin.TrafficHistory{Step: 15, End: end, All: make([]admin.Rate, 4)}
+	hour := api.TrafficHistory{Step: 15, End: end, All: make([]api.Rate, 4)}
 	q := &request{Request: httptest.NewRequest("GET", "/", nil), Console: new(Console), cachedTraffic: &hour}
 	steady := counters.Replica{Name: "lb1", Started: end.Add(-time.Hour), Series: []counters.Point{{Requests: 15}}}
 	for _, c := range []struct {
@@ -100,7 +100,7 @@ func TestDefaultRangeFitsTheData(t *testing.T) {
 		age       int // of the first request, in steps
 		want      string
 	}{{"", 3, "5m"}, {"", 100, "15m"}, {"1h", 3, "1h"}, {"nonsense", 3, "5m"}} {
-		h := admin.TrafficHistory{Step: 15, All: make([]admin.Rate, 240)}
+		h := api.TrafficHistory{Step: 15, All: make([]api.Rate, 240)}
 		h.All[239-c.age].Requests = 1
 		if got := selectRange(c.parameter, &h).Value; got != c.want {
 			t.Errorf("%+v: got %s", c, got)

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/problem"
 )
@@ -16,7 +16,7 @@ const maxGridTiles = 8
 // clientHealth is the top of the overview. It shows whether clients are being served.
 type clientHealth struct {
 	health
-	Recent         admin.Rate
+	Recent         api.Rate
 	Grid           []*application // worst first; can be truncated
 	Total, Healthy int            // numbers of applications
 }
@@ -25,13 +25,13 @@ type clientHealth struct {
 // requests the overview and then, immediately, its live updates.
 type clientHealthCache struct {
 	mu      sync.Mutex
-	first   *admin.Worker // identifies the list, which is never modified
+	first   *api.Worker // identifies the list, which is never modified
 	expires time.Time
 	summary clientHealth
 }
 
-func (c *clientHealthCache) get(list *admin.Workers, recent admin.RecentTraffic, failing []verdict) clientHealth {
-	var first *admin.Worker
+func (c *clientHealthCache) get(list *api.Workers, recent api.RecentTraffic, failing []verdict) clientHealth {
+	var first *api.Worker
 	if len(list.Workers) > 0 {
 		first = &list.Workers[0]
 	}
@@ -46,7 +46,7 @@ func (c *clientHealthCache) get(list *admin.Workers, recent admin.RecentTraffic,
 
 // newClientHealth summarizes the applications. There can be tens of thousands, so it selects the worst
 // ones without sorting them all.
-func newClientHealth(apps []*application, recent admin.Rate) clientHealth {
+func newClientHealth(apps []*application, recent api.Rate) clientHealth {
 	h := clientHealth{Recent: recent, Total: len(apps)}
 	var names [appHealthy][]string
 	for _, a := range apps {
@@ -94,7 +94,7 @@ func newClientHealth(apps []*application, recent admin.Rate) clientHealth {
 
 // addProblems corrects the headline for the problems that no listed application shows, such as an expired
 // certificate or an application that has vanished.
-func (h *clientHealth) addProblems(problems []admin.Problem) {
+func (h *clientHealth) addProblems(problems []api.Problem) {
 	var unlisted []string
 	for _, p := range problems {
 		isListed := h.Colour == "bad" && p.Context != "" && p.Cause != outcome.Vanished.String()

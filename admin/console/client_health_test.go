@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/outcome"
@@ -29,28 +29,28 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		{"drain", "draining", 0, "", "bad Some clients are not being served: /news is down.", "app-2 is draining"},
 		{"maintenance", "up", 0, "/news", "some Some clients are not being served: /news is in maintenance mode.", "taken out of service by ops"},
 	} {
-		shop, news := admin.Context{Path: "/shop", Effective: enabled}, admin.Context{Path: "/news", Effective: enabled}
-		list := admin.Workers{Workers: []admin.Worker{
-			{Route: "app-1", Status: "up", Usable: true, Contexts: []admin.Context{shop}},
-			{Route: "app-2", Status: c.second, Usable: c.second == "up", Contexts: []admin.Context{shop, news}},
-		}, Applications: []admin.Intent{{Context: c.closed, Hold: admin.Hold{By: "ops"}}}}
+		shop, news := api.Context{Path: "/shop", Effective: enabled}, api.Context{Path: "/news", Effective: enabled}
+		list := api.Workers{Workers: []api.Worker{
+			{Route: "app-1", Status: "up", Usable: true, Contexts: []api.Context{shop}},
+			{Route: "app-2", Status: c.second, Usable: c.second == "up", Contexts: []api.Context{shop, news}},
+		}, Applications: []api.Intent{{Context: c.closed, Hold: api.Hold{By: "ops"}}}}
 		for i := range list.Workers[1].Contexts {
 			list.Workers[1].Contexts[i].Obstacles = obstaclesByStatus[c.second]
 		}
 		if c.second != "up" {
-			list.Unavailable = []admin.Unavailable{{Context: "/news", Workers: []string{"app-2"}}}
+			list.Unavailable = []api.Unavailable{{Context: "/news", Workers: []string{"app-2"}}}
 		}
 		if c.second == "draining" {
-			list.Workers[1].Hold = &admin.Hold{Mode: "drain"}
+			list.Workers[1].Hold = &api.Hold{Mode: "drain"}
 		}
-		rate := admin.Rate{Requests: 100, Errors: c.errors}
-		recent := admin.RecentTraffic{Applications: map[string]admin.RecentRate{"/shop": {Rate: rate, Failing: []string{"app-1"}}}}
+		rate := api.Rate{Requests: 100, Errors: c.errors}
+		recent := api.RecentTraffic{Applications: map[string]api.RecentRate{"/shop": {Rate: rate, Failing: []string{"app-1"}}}}
 		var failing []verdict
 		if c.name == "many errors" {
-			failing = []verdict{{admin.FailingApplication{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}}, errorrate.Failing}}
+			failing = []verdict{{api.FailingApplication{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}}, errorrate.Failing}}
 		}
 		if c.name == "affected" {
-			failing = verdictsOf(admin.WorkerSums{Affected: []admin.FailingApplication{{Context: "/shop", Requests: 100, Errors: 61, Cause: outcome.Abandoned}}})
+			failing = verdictsOf(api.WorkerSums{Affected: []api.FailingApplication{{Context: "/shop", Requests: 100, Errors: 61, Cause: outcome.Abandoned}}})
 		}
 		h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent, failing), rate)
 		if got := strings.TrimSpace(h.Colour + " " + h.Word + ": " + h.Rest); got != c.headline || h.Grid[0].Reason() != c.reason {
@@ -64,22 +64,22 @@ func TestApplicationStateFollowsAvailability(t *testing.T) {
 	const misrouted = "shared.rules[0] routes it to the balancer gren, which has no workers"
 	for name, c := range map[string]struct {
 		status      string
-		unavailable []admin.Unavailable
+		unavailable []api.Unavailable
 		want        string
 	}{
 		"served by a static worker": {"draining", nil, "Degraded: w1 is draining; its clients are served by other workers or by rules"},
-		"misspelled balancer":       {"up", []admin.Unavailable{{Rule: "shared.rules[0]", Why: misrouted}}, "Down: " + misrouted},
-		"one replica":               {"up", []admin.Unavailable{{Replica: "lb2", Partial: true, Why: "w1 unreachable"}}, "Failing: not served by lb2: w1 unreachable"},
+		"misspelled balancer":       {"up", []api.Unavailable{{Rule: "shared.rules[0]", Why: misrouted}}, "Down: " + misrouted},
+		"one replica":               {"up", []api.Unavailable{{Replica: "lb2", Partial: true, Why: "w1 unreachable"}}, "Failing: not served by lb2: w1 unreachable"},
 	} {
-		list := admin.Workers{Unavailable: c.unavailable, Workers: []admin.Worker{
-			{Route: "w1", Status: c.status, Usable: c.status == "up", Contexts: []admin.Context{{Path: "/shop", Effective: enabled, Obstacles: obstaclesByStatus[c.status]}}}}}
+		list := api.Workers{Unavailable: c.unavailable, Workers: []api.Worker{
+			{Route: "w1", Status: c.status, Usable: c.status == "up", Contexts: []api.Context{{Path: "/shop", Effective: enabled, Obstacles: obstaclesByStatus[c.status]}}}}}
 		if c.status == "draining" {
-			list.Workers[0].Hold = &admin.Hold{Mode: "drain"}
+			list.Workers[0].Hold = &api.Hold{Mode: "drain"}
 		}
 		for i := range list.Unavailable {
 			list.Unavailable[i].Context, list.Unavailable[i].Workers = "/shop", []string{"w1"}
 		}
-		a := applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, nil)[0]
+		a := applicationsOn(groupIntoFleets(list.Workers), &list, api.RecentTraffic{}, nil)[0]
 		if got := a.State.String() + ": " + a.Reason(); got != c.want {
 			t.Errorf("%s: %s", name, got)
 		}
@@ -88,23 +88,23 @@ func TestApplicationStateFollowsAvailability(t *testing.T) {
 
 // The pages show outages, shortages, health checks, weights and slow start, with their actions.
 func TestPagesShowApplicationStates(t *testing.T) {
-	worker := func(route, path, health string) admin.Worker {
-		c := admin.Context{Path: path, Effective: enabled}
+	worker := func(route, path, health string) api.Worker {
+		c := api.Context{Path: path, Effective: enabled}
 		if health != "" {
-			c.Health = &admin.ContextHealth{State: health, Reason: "status 500", AllFailing: health == "failing"}
+			c.Health = &api.ContextHealth{State: health, Reason: "status 500", AllFailing: health == "failing"}
 			c.Obstacles = eligibility.OfHealth(health, c.Health.AllFailing)
 		}
-		return admin.Worker{Route: route, Status: "up", Usable: true, Contexts: []admin.Context{c}}
+		return api.Worker{Route: route, Status: "up", Usable: true, Contexts: []api.Context{c}}
 	}
-	list := admin.Workers{
-		Workers:   []admin.Worker{worker("w1", "/shop", "ejected"), worker("w2", "/shop", ""), worker("w3", "/api", "failing"), worker("w4", "/wiki", "")},
-		Outages:   []admin.Outage{{Context: "/news", Worker: "w9", Why: "its last worker, w9, expired", Since: noon}},
-		Shortages: []admin.Shortage{{Context: "/shop", Available: 1, MinWorkers: 2}, {Context: "/pay", MinWorkers: 1}},
+	list := api.Workers{
+		Workers:   []api.Worker{worker("w1", "/shop", "ejected"), worker("w2", "/shop", ""), worker("w3", "/api", "failing"), worker("w4", "/wiki", "")},
+		Outages:   []api.Outage{{Context: "/news", Worker: "w9", Why: "its last worker, w9, expired", Since: noon}},
+		Shortages: []api.Shortage{{Context: "/shop", Available: 1, MinWorkers: 2}, {Context: "/pay", MinWorkers: 1}},
 
-		Unavailable: []admin.Unavailable{{Context: "/news", Workers: []string{"w9"}}, {Context: "/pay"}},
+		Unavailable: []api.Unavailable{{Context: "/news", Workers: []string{"w9"}}, {Context: "/pay"}},
 	}
-	list.Workers[1].SlowStart, list.Workers[3].Weight = map[string]int{"/shop": 40}, &admin.Weight{Percent: 10, By: "ops"}
-	url := startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return list } }).URL
+	list.Workers[1].SlowStart, list.Workers[3].Weight = map[string]int{"/shop": 40}, &api.Weight{Percent: 10, By: "ops"}
+	url := startConsole(t, func(c *Config) { c.Workers = func() api.Workers { return list } }).URL
 	for _, path := range []string{"/", "/applications"} {
 		assertInOrder(t, fetchPageText(t, url+path), "Down its last worker, w9, expired", "Forget…", "Down 0 available, min_workers is 1",
 			"Failing w3 is failing the health check; traffic continues", "Degraded w1 is ejected; w2 is in slow start; 1 available, min_workers is 2",
@@ -118,11 +118,11 @@ func TestPagesShowApplicationStates(t *testing.T) {
 }
 
 // manyWorkers returns 500 pairs of workers with 50 applications each. The last worker is unreachable.
-func manyWorkers() (list admin.Workers) {
+func manyWorkers() (list api.Workers) {
 	for i := range 1000 {
-		w := admin.Worker{Route: fmt.Sprint("w", i), Status: "up", Usable: true}
+		w := api.Worker{Route: fmt.Sprint("w", i), Status: "up", Usable: true}
 		for n := range 50 {
-			w.Contexts = append(w.Contexts, admin.Context{Path: fmt.Sprintf("/app%d-%d", i/2, n), Effective: enabled})
+			w.Contexts = append(w.Contexts, api.Context{Path: fmt.Sprintf("/app%d-%d", i/2, n), Effective: enabled})
 		}
 		list.Workers = append(list.Workers, w)
 	}
@@ -135,7 +135,7 @@ func manyWorkers() (list admin.Workers) {
 
 func TestGridSelectsWorstOfManyApplications(t *testing.T) {
 	list := manyWorkers()
-	h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, nil), admin.Rate{})
+	h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, api.RecentTraffic{}, nil), api.Rate{})
 	if len(h.Grid) != maxGridTiles || h.Grid[0].Path != "/app499-0" || h.Grid[7].Path != "/app499-7" || h.Healthy != 24950 {
 		t.Errorf("%d tiles from %s, %d healthy", len(h.Grid), h.Grid[0].Path, h.Healthy)
 	}
@@ -144,18 +144,18 @@ func TestGridSelectsWorstOfManyApplications(t *testing.T) {
 func BenchmarkClientHealth(b *testing.B) {
 	list := manyWorkers()
 	for b.Loop() {
-		newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, nil), admin.Rate{})
+		newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, api.RecentTraffic{}, nil), api.Rate{})
 	}
 }
 
 // The pages show the status, even if their own traffic figures have no errors yet.
 func TestPagesShowTheFailingApplicationsOfTheStatus(t *testing.T) {
 	s := sampleStatus()
-	s.Workers.Failing = []admin.FailingApplication{{Context: "/pay", Requests: 40, Errors: 10, Workers: []string{"w1"}}}
-	list := admin.Workers{Workers: []admin.Worker{{Route: "w1", Status: "up", Usable: true, Contexts: []admin.Context{{Path: "/pay", Effective: enabled}}}}}
+	s.Workers.Failing = []api.FailingApplication{{Context: "/pay", Requests: 40, Errors: 10, Workers: []string{"w1"}}}
+	list := api.Workers{Workers: []api.Worker{{Route: "w1", Status: "up", Usable: true, Contexts: []api.Context{{Path: "/pay", Effective: enabled}}}}}
 	url := startConsole(t, func(c *Config) {
-		c.Status = func() admin.Status { return s }
-		c.Workers = func() admin.Workers { return list }
+		c.Status = func() api.Status { return s }
+		c.Workers = func() api.Workers { return list }
 	}).URL
 	for _, path := range []string{"/", "/applications"} {
 		assertInOrder(t, fetchPageText(t, url+path), "Failing", "25% of the application", "most recently on w1")
@@ -164,12 +164,12 @@ func TestPagesShowTheFailingApplicationsOfTheStatus(t *testing.T) {
 
 func TestVanishedApplicationIsListedBesideItsNeighbor(t *testing.T) {
 	s := sampleStatus()
-	s.Workers.Failing = []admin.FailingApplication{{Context: "/", Host: "wiki.example", Requests: 40, Errors: 40, Cause: outcome.Vanished}}
-	shop := admin.Context{Path: "/", Host: "shop.example", Aliases: []string{"shop.example"}, Effective: enabled}
+	s.Workers.Failing = []api.FailingApplication{{Context: "/", Host: "wiki.example", Requests: 40, Errors: 40, Cause: outcome.Vanished}}
+	shop := api.Context{Path: "/", Host: "shop.example", Aliases: []string{"shop.example"}, Effective: enabled}
 	url := startConsole(t, func(c *Config) {
-		c.Status = func() admin.Status { return s }
-		c.Workers = func() admin.Workers {
-			return admin.Workers{Workers: []admin.Worker{{Route: "w1", Status: "up", Usable: true, Contexts: []admin.Context{shop}}}}
+		c.Status = func() api.Status { return s }
+		c.Workers = func() api.Workers {
+			return api.Workers{Workers: []api.Worker{{Route: "w1", Status: "up", Usable: true, Contexts: []api.Context{shop}}}}
 		}
 	}).URL
 	for _, path := range []string{"/", "/applications"} {
@@ -180,17 +180,17 @@ func TestVanishedApplicationIsListedBesideItsNeighbor(t *testing.T) {
 func TestHeadlineAddsOnlyProblemsThatItDoesNotShowYet(t *testing.T) {
 	for _, c := range []struct {
 		colour  string
-		problem admin.Problem
+		problem api.Problem
 		want    string
 	}{
-		{"bad", admin.Problem{Code: "no_usable_worker", Context: "/shop"}, "Rest."},
-		{"some", admin.Problem{Code: "no_usable_worker", Context: "/shop"}, "Problem. Rest."},
-		{"bad", admin.Problem{Code: "clients_refused"}, "Problem. Rest."},
-		{"bad", admin.Problem{Code: "application_failing", Context: "/shop", Cause: "vanished"}, "Problem. Rest."},
+		{"bad", api.Problem{Code: "no_usable_worker", Context: "/shop"}, "Rest."},
+		{"some", api.Problem{Code: "no_usable_worker", Context: "/shop"}, "Problem. Rest."},
+		{"bad", api.Problem{Code: "clients_refused"}, "Problem. Rest."},
+		{"bad", api.Problem{Code: "application_failing", Context: "/shop", Cause: "vanished"}, "Problem. Rest."},
 	} {
 		h := clientHealth{health: health{Colour: c.colour, Rest: "Rest."}, Total: 1}
 		c.problem.Summary = "Problem"
-		h.addProblems([]admin.Problem{c.problem})
+		h.addProblems([]api.Problem{c.problem})
 		wantEqual(t, c.colour+" "+c.problem.Code, h.Rest, c.want)
 	}
 }

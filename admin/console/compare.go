@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // comparePage shows the differences between two points in time and the events between them.
 type comparePage struct {
-	admin.Changes
+	api.Changes
 	Shown   bool // the page includes load factor changes
 	Took    string
 	Groups  []changeGroup
@@ -27,7 +27,7 @@ type changeGroup struct {
 }
 
 type difference struct {
-	admin.Difference
+	api.Difference
 	Cause *eventRow
 }
 
@@ -66,7 +66,7 @@ func (c *Console) loadCompare(q *request) (any, error) {
 		return nil, err
 	}
 	p.Changes.Changes = append(observedChanges(&before, &after), p.Changes.Changes...)
-	slices.SortStableFunc(p.Changes.Changes, func(a, b admin.Difference) int { return textfmt.Natural(a.Route, b.Route) })
+	slices.SortStableFunc(p.Changes.Changes, func(a, b api.Difference) int { return textfmt.Natural(a.Route, b.Route) })
 	for i, d := range p.Changes.Changes {
 		if i == maxDifferences {
 			p.More = len(p.Changes.Changes) - i
@@ -82,16 +82,16 @@ func (c *Console) loadCompare(q *request) (any, error) {
 		g := &p.Groups[len(p.Groups)-1]
 		g.Rows = append(g.Rows, row)
 	}
-	past, err := c.History(admin.HistoryQuery{Until: p.To.At, Since: p.From.Time.Add(time.Millisecond).Format(time.RFC3339Nano), Loads: p.Shown})
+	past, err := c.History(api.HistoryQuery{Until: p.To.At, Since: p.From.Time.Add(time.Millisecond).Format(time.RFC3339Nano), Loads: p.Shown})
 	p.Between, p.Earlier = q.eventRows(past.Events), past.Earlier
 	return p, err
 }
 
 // observedChanges lists the differences that are not in the Raft log: the leader, new replicas, and the
 // reachability of replicas and workers.
-func observedChanges(before, after *admin.Status) (list []admin.Difference) {
+func observedChanges(before, after *api.Status) (list []api.Difference) {
 	add := func(route, detail string) {
-		list = append(list, admin.Difference{Change: "changed", Route: route, Detail: detail})
+		list = append(list, api.Difference{Change: "changed", Route: route, Detail: detail})
 	}
 	// A status has no replicas if this replica was not running at that time.
 	if len(before.Replicas) > 0 && len(after.Replicas) > 0 && before.Cluster.Leader != after.Cluster.Leader {
@@ -99,10 +99,10 @@ func observedChanges(before, after *admin.Status) (list []admin.Difference) {
 	}
 	reachability := map[bool]string{true: "reachable", false: "unreachable"}
 	for _, a := range after.Replicas {
-		if len(before.Replicas) > 0 && !slices.ContainsFunc(before.Replicas, func(b admin.Replica) bool { return b.ID == a.ID }) {
-			list = append(list, admin.Difference{Change: "added", Detail: "replica " + a.Name})
+		if len(before.Replicas) > 0 && !slices.ContainsFunc(before.Replicas, func(b api.Replica) bool { return b.ID == a.ID }) {
+			list = append(list, api.Difference{Change: "added", Detail: "replica " + a.Name})
 		}
-		if slices.ContainsFunc(before.Replicas, func(b admin.Replica) bool { return b.Name == a.Name && b.Reachable != a.Reachable }) {
+		if slices.ContainsFunc(before.Replicas, func(b api.Replica) bool { return b.Name == a.Name && b.Reachable != a.Reachable }) {
 			add("", "replica "+a.Name+": "+reachability[!a.Reachable]+" -> "+reachability[a.Reachable])
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -13,15 +13,15 @@ import (
 func TestCompareShowsObservedChangesAndOrderedEvents(t *testing.T) {
 	now := sampleStatus()
 	now.Cluster.Leader, now.Replicas[0].Reachable = "lb3", false
-	now.Workers.Trouble = []admin.WorkerTrouble{{Route: "app-4", Status: "unreachable", Why: "connection refused"}}
+	now.Workers.Trouble = []api.WorkerTrouble{{Route: "app-4", Status: "unreachable", Why: "connection refused"}}
 	url := startConsole(t, func(c *Config) {
-		c.Status = func() admin.Status { return now }
-		c.StatusAt = func(string) (admin.Status, error) { return sampleStatus(), nil }
-		c.Changes = func(string, string, bool, fsm.Disclosure) (admin.Changes, error) {
-			return admin.Changes{From: admin.Moment{At: "12"}}, nil
+		c.Status = func() api.Status { return now }
+		c.StatusAt = func(string) (api.Status, error) { return sampleStatus(), nil }
+		c.Changes = func(string, string, bool, fsm.Disclosure) (api.Changes, error) {
+			return api.Changes{From: api.Moment{At: "12"}}, nil
 		}
-		c.History = func(admin.HistoryQuery) (admin.History, error) {
-			return admin.History{Events: []admin.Happening{
+		c.History = func(api.HistoryQuery) (api.History, error) {
+			return api.History{Events: []api.Happening{
 				{What: "registered", Workers: []string{"app-1", "app-2"}, Events: 2, Began: noon, Time: noon.Add(2 * time.Second)},
 				{What: "enabled", Workers: []string{"app-1"}, Events: 1, Began: noon.Add(time.Second), Time: noon.Add(time.Second)},
 			}}, nil

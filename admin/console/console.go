@@ -28,6 +28,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"
@@ -46,32 +47,32 @@ type Config struct {
 
 	// HeadlineParts returns the state of the cluster, such as "Healthy", and the sentence that explains it. Both stay
 	// the same while nothing happens.
-	HeadlineParts func(*admin.Status) (state, rest string)
+	HeadlineParts func(*api.Status) (state, rest string)
 	// MayStop reports whether a replica can be stopped safely now, and describes the impact on
 	// clients and workers. The description is empty if the impact is unknown.
-	MayStop func(*admin.Status, *admin.Replica) (safe bool, what string)
+	MayStop func(*api.Status, *api.Replica) (safe bool, what string)
 	// Registering describes this replica's MCMP listeners.
 	Registering func() Registering
 
-	Status    func() admin.Status
-	Workers   func() admin.Workers
-	WorkersAt func(moment string) (admin.Workers, error)
-	StatusAt  func(moment string) (admin.Status, error)
-	Moment    func(moment string) (admin.Moment, error)
-	History   func(admin.HistoryQuery) (admin.History, error)
-	Changes   func(from, to string, loads bool, d fsm.Disclosure) (admin.Changes, error)
-	Why       func(admin.WhyRequest) (admin.Why, error)
-	Settings  func(moment string, d fsm.Disclosure) (admin.SharedKeys, error) // the moment argument is a log index or time; "" means now
-	Drained   func(ctx context.Context, route fsm.JVMRoute, id appid.ID) admin.Drain
-	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
-	Traffic   func(context.Context) admin.TrafficHistory
+	Status    func() api.Status
+	Workers   func() api.Workers
+	WorkersAt func(moment string) (api.Workers, error)
+	StatusAt  func(moment string) (api.Status, error)
+	Moment    func(moment string) (api.Moment, error)
+	History   func(api.HistoryQuery) (api.History, error)
+	Changes   func(from, to string, loads bool, d fsm.Disclosure) (api.Changes, error)
+	Why       func(api.WhyRequest) (api.Why, error)
+	Settings  func(moment string, d fsm.Disclosure) (api.SharedKeys, error) // the moment argument is a log index or time; "" means now
+	Drained   func(ctx context.Context, route fsm.JVMRoute, id appid.ID) api.Drain
+	Events    func(context.Context, api.Since) (iter.Seq[api.Event], error)
+	Traffic   func(context.Context) api.TrafficHistory
 
 	// SettingsHistory is like admin.SettingsVersions.History, but can omit old changes.
-	SettingsHistory func(limit int, withDiff bool, d fsm.Disclosure) admin.SettingsHistory
+	SettingsHistory func(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory
 
 	// Requests and Request are as in admin.Config, and Counters collects the counters of all replicas.
 	Requests func(context.Context, url.Values) (requestlog.Result, error)
-	Request  func(ctx context.Context, id string) (admin.RequestReport, error)
+	Request  func(ctx context.Context, id string) (api.RequestReport, error)
 	Counters func(context.Context, counters.Query) []counters.Replica
 
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
@@ -215,13 +216,13 @@ type request struct {
 	*http.Request
 	*Console
 	Page page
-	At   string        // index or time being viewed; empty means now
-	Then *admin.Moment // the At field resolved to an index and time; nil if At is empty or invalid
-	User string        // token name; empty if tokens are disabled
-	Role string        // view, deploy, drain or admin
-	Body any           // page-specific data
+	At   string      // index or time being viewed; empty means now
+	Then *api.Moment // the At field resolved to an index and time; nil if At is empty or invalid
+	User string      // token name; empty if tokens are disabled
+	Role string      // view, deploy, drain or admin
+	Body any         // page-specific data
 
-	cachedTraffic *admin.TrafficHistory // see the traffic method
+	cachedTraffic *api.TrafficHistory // see the traffic method
 }
 
 // load loads the data of the page.
@@ -274,7 +275,7 @@ func (c *Console) renderPage(q *request) (body []byte, code int) {
 		return body, http.StatusOK
 	}
 	code = http.StatusServiceUnavailable
-	if _, wrong := errors.AsType[admin.InvalidRequestError](err); wrong {
+	if _, wrong := errors.AsType[api.InvalidRequestError](err); wrong {
 		code = http.StatusBadRequest
 	} else if err == errMayNotSeeRequests {
 		code = http.StatusForbidden
@@ -312,7 +313,7 @@ func (c *Console) Build() string { return c.Version + " " + c.assets["/console.j
 // have no buttons.
 func (q *request) MayAct(role string) bool { return q.At == "" && q.May(role) }
 
-func (q *request) disclosure() fsm.Disclosure { return admin.DisclosureFor(q.Role) }
+func (q *request) disclosure() fsm.Disclosure { return api.DisclosureFor(q.Role) }
 
 // ViewOnlyAdvice explains how a viewer without a token gets the admin role. It is "" for all other users.
 func (q *request) ViewOnlyAdvice() string {

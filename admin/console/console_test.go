@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -30,27 +31,27 @@ func startConsole(t *testing.T, change func(*Config)) testConsole {
 		Replica:         "lb1",
 		Version:         "test",
 		Log:             slog.New(slog.DiscardHandler),
-		HeadlineParts:   func(*admin.Status) (string, string) { return "Healthy", "3 of 3 voters." },
-		MayStop:         func(*admin.Status, *admin.Replica) (bool, string) { return true, "the others keep the quorum" },
+		HeadlineParts:   func(*api.Status) (string, string) { return "Healthy", "3 of 3 voters." },
+		MayStop:         func(*api.Status, *api.Replica) (bool, string) { return true, "the others keep the quorum" },
 		Registering:     func() Registering { return Registering{Host: "10.0.0.11"} },
-		Status:          func() admin.Status { return sampleStatus() },
-		Workers:         func() admin.Workers { return admin.Workers{} },
-		WorkersAt:       func(string) (admin.Workers, error) { return admin.Workers{}, nil },
-		Moment:          func(at string) (admin.Moment, error) { return admin.Moment{At: at}, nil },
+		Status:          func() api.Status { return sampleStatus() },
+		Workers:         func() api.Workers { return api.Workers{} },
+		WorkersAt:       func(string) (api.Workers, error) { return api.Workers{}, nil },
+		Moment:          func(at string) (api.Moment, error) { return api.Moment{At: at}, nil },
 		Counters:        noCounters,
 		Requests:        noRequests,
 		UnservedWithout: nothingUnserved,
-		History:         func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
+		History:         func(api.HistoryQuery) (api.History, error) { return api.History{}, nil },
 	}
-	c.Traffic = func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }
-	c.SettingsHistory = func(int, bool, fsm.Disclosure) admin.SettingsHistory { return admin.SettingsHistory{} }
+	c.Traffic = func(context.Context) api.TrafficHistory { return api.TrafficHistory{} }
+	c.SettingsHistory = func(int, bool, fsm.Disclosure) api.SettingsHistory { return api.SettingsHistory{} }
 	if change != nil {
 		change(&c)
 	}
 	return testConsole{startAdmin(t, admin.Config{Console: New(c).Pages()})}
 }
 
-func emptyHeadline(*admin.Status) (state, rest string) { return "", "" }
+func emptyHeadline(*api.Status) (state, rest string) { return "", "" }
 
 func noCounters(context.Context, counters.Query) []counters.Replica { return nil }
 
@@ -84,17 +85,17 @@ func startAdmin(t *testing.T, c admin.Config) string {
 
 // sampleStatus returns the status of three replicas with four workers. One replica's name contains
 // markup.
-func sampleStatus() admin.Status {
-	replica := func(id, name, role string) admin.Replica {
-		return admin.Replica{ID: id, Name: name, Role: role, Voter: true, Reachable: true, Ready: true, AppliedIndex: 40, Version: "1.0",
-			Addresses: admin.Addresses{Traffic: []string{"10.0.0.1" + id + ":8080"}, MCMP: []string{"0.0.0.0:6666"}, Admin: "127.0.0.1:7302", Cluster: "10.0.0.1" + id + ":7300"}}
+func sampleStatus() api.Status {
+	replica := func(id, name, role string) api.Replica {
+		return api.Replica{ID: id, Name: name, Role: role, Voter: true, Reachable: true, Ready: true, AppliedIndex: 40, Version: "1.0",
+			Addresses: api.Addresses{Traffic: []string{"10.0.0.1" + id + ":8080"}, MCMP: []string{"0.0.0.0:6666"}, Admin: "127.0.0.1:7302", Cluster: "10.0.0.1" + id + ":7300"}}
 	}
-	s := admin.Status{
-		Cluster:  admin.Cluster{ID: "c", Leader: "lb1", Healthy: true},
-		Replicas: []admin.Replica{replica("1", "lb1", "leader"), replica("2", `lb2"<b>`, "follower"), replica("3", "lb3", "follower")},
-		Workers:  admin.WorkerSums{Total: 4, Usable: 3, Applications: 2},
+	s := api.Status{
+		Cluster:  api.Cluster{ID: "c", Leader: "lb1", Healthy: true},
+		Replicas: []api.Replica{replica("1", "lb1", "leader"), replica("2", `lb2"<b>`, "follower"), replica("3", "lb3", "follower")},
+		Workers:  api.WorkerSums{Total: 4, Usable: 3, Applications: 2},
 	}
-	s.Replica = admin.Self{ID: "1", Name: "lb1", AppliedIndex: 40, Addresses: s.Replicas[0].Addresses}
+	s.Replica = api.Self{ID: "1", Name: "lb1", AppliedIndex: 40, Addresses: s.Replicas[0].Addresses}
 	return s
 }
 
@@ -133,8 +134,8 @@ func TestNamesAreEscaped(t *testing.T) {
 // A page that cannot be rendered shows the error, on every request.
 func TestFailedPageShowsError(t *testing.T) {
 	url := startConsole(t, func(c *Config) {
-		c.StatusAt = func(string) (admin.Status, error) {
-			return admin.Status{}, admin.InvalidRequestError{Field: "at", Err: io.ErrUnexpectedEOF}
+		c.StatusAt = func(string) (api.Status, error) {
+			return api.Status{}, api.InvalidRequestError{Field: "at", Err: io.ErrUnexpectedEOF}
 		}
 	}).URL
 	for range 2 {
@@ -147,8 +148,8 @@ func TestFailedPageShowsError(t *testing.T) {
 // A page for a time before the history starts links to the earliest available time.
 func TestTooEarlyTimeLinksToHistoryStart(t *testing.T) {
 	url := startConsole(t, func(c *Config) {
-		c.StatusAt = func(string) (admin.Status, error) {
-			return admin.Status{}, &archive.TooEarlyError{Asked: "index 12", Earliest: "20"}
+		c.StatusAt = func(string) (api.Status, error) {
+			return api.Status{}, &archive.TooEarlyError{Asked: "index 12", Earliest: "20"}
 		}
 	}).URL
 	if _, body := get(t, url+"/?at=12"); !strings.Contains(body, `starts at 20 <a href="/?at=20">Go to the earliest available time</a>`) {
@@ -174,7 +175,7 @@ func TestPeerLinksDependOnAdminAddress(t *testing.T) {
 	} {
 		s := sampleStatus()
 		s.Replicas = s.Replicas[:2]
-		s.Replicas[1].Name, s.Replicas[1].Addresses = "lb2", admin.Addresses{Admin: c.admin, Cluster: c.cluster}
+		s.Replicas[1].Name, s.Replicas[1].Addresses = "lb2", api.Addresses{Admin: c.admin, Cluster: c.cluster}
 		c.want.id, c.want.Name = "2", "lb2"
 		if got := q.peerLinks(&s); len(got) != 1 || got[0] != c.want {
 			t.Errorf("%s: %+v, want %+v", what, got, c.want)
@@ -196,19 +197,19 @@ func wantEqual[T any](t *testing.T, what string, got, want T) {
 }
 
 // requestFor returns an administrator's request to a console whose status and workers never change.
-func requestFor(target string, s admin.Status, list admin.Workers) *request {
+func requestFor(target string, s api.Status, list api.Workers) *request {
 	r := httptest.NewRequest(http.MethodGet, target, nil)
 	return &request{Request: r, Role: "admin", At: r.URL.Query().Get("at"), Console: &Console{Config: Config{
-		HeadlineParts:   func(*admin.Status) (string, string) { return "Healthy", "" },
+		HeadlineParts:   func(*api.Status) (string, string) { return "Healthy", "" },
 		Registering:     func() Registering { return Registering{} },
-		Status:          func() admin.Status { return s },
-		StatusAt:        func(string) (admin.Status, error) { return s, nil },
-		Workers:         func() admin.Workers { return list },
-		WorkersAt:       func(string) (admin.Workers, error) { return list, nil },
+		Status:          func() api.Status { return s },
+		StatusAt:        func(string) (api.Status, error) { return s, nil },
+		Workers:         func() api.Workers { return list },
+		WorkersAt:       func(string) (api.Workers, error) { return list, nil },
 		Counters:        noCounters,
 		Requests:        noRequests,
 		UnservedWithout: nothingUnserved,
-		Traffic:         func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
+		Traffic:         func(context.Context) api.TrafficHistory { return api.TrafficHistory{} },
 	}}}
 }
 

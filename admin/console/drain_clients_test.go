@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
@@ -15,9 +15,9 @@ func TestDrainClientsRequireDrainRole(t *testing.T) {
 	const address = "203.0.113.77"
 	c := New(Config{
 		Status:  sampleStatus,
-		Workers: func() admin.Workers { return admin.Workers{Workers: []admin.Worker{{Route: "app-1"}}} },
-		Drained: func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain {
-			return admin.Drain{Hold: &admin.Hold{Mode: "drain"}, Clients: []admin.DrainClient{{Address: address}}}
+		Workers: func() api.Workers { return api.Workers{Workers: []api.Worker{{Route: "app-1"}}} },
+		Drained: func(context.Context, fsm.JVMRoute, appid.ID) api.Drain {
+			return api.Drain{Hold: &api.Hold{Mode: "drain"}, Clients: []api.DrainClient{{Address: address}}}
 		},
 	})
 	for role, want := range map[string]bool{"view": false, "drain": true} {

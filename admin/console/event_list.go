@@ -5,17 +5,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // eventRow is a row of the event table that the "happened" template renders.
 type eventRow struct {
-	admin.Happening
+	api.Happening
 	q *request
 }
 
-func (q *request) eventRows(list []admin.Happening) (out []eventRow) {
+func (q *request) eventRows(list []api.Happening) (out []eventRow) {
 	for _, h := range list {
 		out = append(out, eventRow{h, q})
 	}
@@ -38,7 +38,7 @@ func (h eventRow) Lasted() bool { return h.Time.Sub(h.ListedAt()) >= time.Second
 // Lately returns the recent events for the worker or application that its argument names. Any page can
 // show them with {{template "lately" ($.Lately "app-1")}}.
 func (q *request) Lately(about string) recentEvents {
-	return q.listRecent(admin.HistoryQuery{Until: q.At, About: about})
+	return q.listRecent(api.HistoryQuery{Until: q.At, About: about})
 }
 
 // LastDay is like Lately for all events. For the present, it looks back only a day, so that the overview
@@ -48,10 +48,10 @@ func (q *request) LastDay() recentEvents {
 		return q.Lately("")
 	}
 	since := time.Now().Add(-24 * time.Hour).Truncate(time.Hour) // equal queries share their result
-	return q.listRecent(admin.HistoryQuery{Since: since.UTC().Format(time.RFC3339)})
+	return q.listRecent(api.HistoryQuery{Since: since.UTC().Format(time.RFC3339)})
 }
 
-func (q *request) listRecent(ask admin.HistoryQuery) recentEvents {
+func (q *request) listRecent(ask api.HistoryQuery) recentEvents {
 	ask.Limit = 8
 	past, err := q.History(ask)
 	if err != nil {
@@ -92,5 +92,5 @@ func (h eventRow) Times() int {
 
 // Sign classifies the effect on clients as "good", "some" or "bad", or returns "" if there is none.
 func (h eventRow) Sign() string {
-	return map[string]string{admin.KindFailure: "bad", admin.KindWithdrawal: "some", admin.KindAvailability: "good"}[h.Kind]
+	return map[string]string{api.KindFailure: "bad", api.KindWithdrawal: "some", api.KindAvailability: "good"}[h.Kind]
 }

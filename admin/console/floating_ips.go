@@ -3,24 +3,24 @@ package console
 import (
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // loadFloatingIPs returns the floating IP addresses, now or at the time being viewed.
 func (c *Console) loadFloatingIPs(q *request) (any, error) {
 	if q.At != "" {
 		s, err := c.StatusAt(q.At)
-		return admin.FloatingIPs{FloatingIPs: s.FloatingIPs}, err
+		return api.FloatingIPs{FloatingIPs: s.FloatingIPs}, err
 	}
 	s := c.Status()
 	list := slices.Clone(s.FloatingIPs) // the status is shared
 	for i := range list {
 		f := &list[i]
 		for _, r := range sortedByName(s.Replicas) {
-			if !slices.ContainsFunc(f.Replicas, func(known admin.FloatingIPReplica) bool { return known.Name == r.Name }) {
-				f.Replicas = append(slices.Clip(f.Replicas), admin.FloatingIPReplica{Name: r.Name, Problem: "Not in contact with " + c.Replica})
+			if !slices.ContainsFunc(f.Replicas, func(known api.FloatingIPReplica) bool { return known.Name == r.Name }) {
+				f.Replicas = append(slices.Clip(f.Replicas), api.FloatingIPReplica{Name: r.Name, Problem: "Not in contact with " + c.Replica})
 			}
 		}
 	}
-	return admin.FloatingIPs{FloatingIPs: list}, nil
+	return api.FloatingIPs{FloatingIPs: list}, nil
 }

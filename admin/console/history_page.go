@@ -5,15 +5,15 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // historyPage lists events and lets the user select the point in time that all pages show.
 type historyPage struct {
-	Question admin.HistoryQuery
-	Status   admin.Status // status at the selected point in time
+	Question api.HistoryQuery
+	Status   api.Status // status at the selected point in time
 	Line     timeline
-	Past     admin.History
+	Past     api.History
 	Events   []eventRow
 	Before   string // index or time of the previous event
 }
@@ -51,8 +51,8 @@ func (historyPage) People() any {
 }
 
 // parseHistoryFilter reads the event filter from the query parameters.
-func parseHistoryFilter(v url.Values) admin.HistoryQuery {
-	q := admin.HistoryQuery{About: v.Get("about"), Loads: v.Get("loads") == "true"}
+func parseHistoryFilter(v url.Values) api.HistoryQuery {
+	q := api.HistoryQuery{About: v.Get("about"), Loads: v.Get("loads") == "true"}
 	if slices.Contains([]string{"operator", "worker", "quorate"}, v.Get("by")) {
 		q.By = v.Get("by")
 	}

@@ -7,40 +7,40 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
 const hostile = `<img src=x onerror=alert(1)>"'`
 
 // startWithHistory serves the console of a cluster with a history.
-func startWithHistory(t *testing.T, asked *[]admin.HistoryQuery) testConsole {
+func startWithHistory(t *testing.T, asked *[]api.HistoryQuery) testConsole {
 	then := time.Now().UTC().Add(-10 * time.Minute).Truncate(time.Second)
-	moment := func(at string) (admin.Moment, error) {
+	moment := func(at string) (api.Moment, error) {
 		if at == "never" {
-			return admin.Moment{}, admin.InvalidRequestError{Field: "at", Err: errors.New("no such moment")}
+			return api.Moment{}, api.InvalidRequestError{Field: "at", Err: errors.New("no such moment")}
 		}
-		return admin.Moment{At: then.Format(time.RFC3339), Index: 1234, Time: then}, nil
+		return api.Moment{At: then.Format(time.RFC3339), Index: 1234, Time: then}, nil
 	}
-	event := admin.Happening{At: "812", Index: 812, Time: then, Began: then, Events: 1, Op: "STOP", Kind: admin.KindWithdrawal, Workers: []string{"app-2", hostile}, What: "stopped",
+	event := api.Happening{At: "812", Index: 812, Time: then, Began: then, Events: 1, Op: "STOP", Kind: api.KindWithdrawal, Workers: []string{"app-2", hostile}, What: "stopped",
 		Contexts: []string{"/api"}, Detail: hostile, Who: "ops (command line)", By: "operator"}
 	return startConsole(t, func(c *Config) {
 		c.Moment = moment
-		c.StatusAt = func(at string) (admin.Status, error) {
+		c.StatusAt = func(at string) (api.Status, error) {
 			m, err := moment(at)
-			return admin.Status{At: &m, Workers: admin.WorkerSums{Total: 4, Usable: 3}}, err
+			return api.Status{At: &m, Workers: api.WorkerSums{Total: 4, Usable: 3}}, err
 		}
-		c.History = func(q admin.HistoryQuery) (admin.History, error) {
+		c.History = func(q api.HistoryQuery) (api.History, error) {
 			if asked != nil {
 				*asked = append(*asked, q)
 			}
 			m, err := moment(q.Until)
-			return admin.History{Until: m, Events: []admin.Happening{event}, Earlier: "700", Next: "813", Notes: []string{hostile},
-				Leaders: []admin.Span{{Name: hostile, From: then}}, Lost: []admin.Span{{Name: "app-3", From: then, To: &then}}}, err
+			return api.History{Until: m, Events: []api.Happening{event}, Earlier: "700", Next: "813", Notes: []string{hostile},
+				Leaders: []api.Span{{Name: hostile, From: then}}, Lost: []api.Span{{Name: "app-3", From: then, To: &then}}}, err
 		}
-		c.Changes = func(from, to string, loads bool, _ fsm.Disclosure) (admin.Changes, error) {
+		c.Changes = func(from, to string, loads bool, _ fsm.Disclosure) (api.Changes, error) {
 			a, err := moment(from)
-			return admin.Changes{From: a, To: admin.Moment{Time: then.Add(time.Minute)}, Loads: 7, Changes: []admin.Difference{
+			return api.Changes{From: a, To: api.Moment{Time: then.Add(time.Minute)}, Loads: 7, Changes: []api.Difference{
 				{Change: "changed", Detail: "voters 3 -> 5"}, {Change: "changed", Route: "app-2", Context: "/api", Detail: "enabled -> stopped", Cause: &event},
 				{Change: "removed", Route: hostile}}}, err
 		}
@@ -60,7 +60,7 @@ func assertContains(t *testing.T, body string, want ...string) {
 }
 
 func TestHistoryPageListsEvents(t *testing.T) {
-	var asked []admin.HistoryQuery
+	var asked []api.HistoryQuery
 	url := startWithHistory(t, &asked).URL
 	code, body := get(t, url+"/time?about=/api&by=operator&loads=true")
 	if code != 200 {
@@ -68,7 +68,7 @@ func TestHistoryPageListsEvents(t *testing.T) {
 	}
 	assertContains(t, body, "Now:", `href="/time?about=%2Fapi&amp;at=812"`, "ops (command line)", "<bdi>/api</bdi>\n<strong class=\"some\">stopped</strong> on <a href=\"/workers/app-2\">", "<title>/api stopped on app-2, ", `class="mark some"`, "1 hour",
 		`href="/workers/app-2"`, "Events for <bdi>/api</bdi>")
-	if want := (admin.HistoryQuery{About: "/api", By: "operator", Loads: true, Limit: historyPageSize}); len(asked) != 2 || asked[0] != want {
+	if want := (api.HistoryQuery{About: "/api", By: "operator", Loads: true, Limit: historyPageSize}); len(asked) != 2 || asked[0] != want {
 		t.Errorf("asked %+v", asked)
 	}
 	if line := asked[1]; line.Until != "" || line.Since == "" || line.About != "/api" {
@@ -113,7 +113,7 @@ func TestEndOfTimeline(t *testing.T) {
 	} {
 		q := &request{}
 		if x.at != 0 {
-			q.Then = &admin.Moment{Time: now.Add(-x.at)}
+			q.Then = &api.Moment{Time: now.Add(-x.at)}
 		}
 		asked := ""
 		if x.end != 0 {
@@ -128,23 +128,23 @@ func TestEndOfTimeline(t *testing.T) {
 }
 
 func TestOverlappingBarsGetTheirOwnRows(t *testing.T) {
-	span := func(name string, from, to int64) admin.Span {
-		return admin.Span{Name: name, From: time.Unix(from, 0), To: new(time.Unix(to, 0))}
+	span := func(name string, from, to int64) api.Span {
+		return api.Span{Name: name, From: time.Unix(from, 0), To: new(time.Unix(to, 0))}
 	}
-	rows := stackSpans([]admin.Span{span("w1", 1, 5), span("w2", 2, 9), {Name: "lb2", From: time.Unix(3, 0)}, span("w3", 6, 7)})
+	rows := stackSpans([]api.Span{span("w1", 1, 5), span("w2", 2, 9), {Name: "lb2", From: time.Unix(3, 0)}, span("w3", 6, 7)})
 	if len(rows) != 3 || len(rows[0]) != 2 || rows[0][1].Name != "w3" || rows[2][0].Name != "lb2" {
 		t.Errorf("%+v", rows)
 	}
-	if rows := stackSpans(make([]admin.Span, 1000)); len(rows) != maxRows {
+	if rows := stackSpans(make([]api.Span, 1000)); len(rows) != maxRows {
 		t.Errorf("%d rows", len(rows))
 	}
 }
 
 func TestHistoricalPagesDoNotGuessReachability(t *testing.T) {
-	worker := admin.Worker{Route: "w1", Status: "up", Usable: true, Unobserved: true, Contexts: []admin.Context{{Path: "/shop", Status: enabled, Effective: enabled}}}
+	worker := api.Worker{Route: "w1", Status: "up", Usable: true, Unobserved: true, Contexts: []api.Context{{Path: "/shop", Status: enabled, Effective: enabled}}}
 	url := startConsole(t, func(c *Config) {
-		c.WorkersAt = func(string) (admin.Workers, error) { return admin.Workers{Workers: []admin.Worker{worker}}, nil }
-		c.StatusAt = func(string) (admin.Status, error) { return sampleStatus(), nil }
+		c.WorkersAt = func(string) (api.Workers, error) { return api.Workers{Workers: []api.Worker{worker}}, nil }
+		c.StatusAt = func(string) (api.Status, error) { return sampleStatus(), nil }
 	}).URL
 	assertPageContains(t, url+"/?at=5", "<h1>Unknown</h1>")
 	assertPageContains(t, url+"/workers?at=5", ">unknown<")

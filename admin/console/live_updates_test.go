@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/test/testenv"
@@ -24,7 +24,7 @@ func TestLiveUpdatesSendChangedParts(t *testing.T) {
 	var leader atomic.Value
 	leader.Store("lb1")
 	url := startConsole(t, func(c *Config) {
-		c.HeadlineParts = func(*admin.Status) (string, string) { return "Healthy", "leader " + leader.Load().(string) }
+		c.HeadlineParts = func(*api.Status) (string, string) { return "Healthy", "leader " + leader.Load().(string) }
 	}).URL + "/"
 	r, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
 	if err != nil {
@@ -77,9 +77,9 @@ func TestSlowPageIsUpdatedLessOften(t *testing.T) {
 				time.Sleep(x.took)
 			}
 			c := Config{Log: slog.New(slog.DiscardHandler), Status: sampleStatus, HeadlineParts: emptyHeadline, Counters: noCounters,
-				Workers: func() admin.Workers { return admin.Workers{} },
-				Traffic: func(context.Context) admin.TrafficHistory { work(); return admin.TrafficHistory{} },
-				Drained: func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { work(); return admin.Drain{} }}
+				Workers: func() api.Workers { return api.Workers{} },
+				Traffic: func(context.Context) api.TrafficHistory { work(); return api.TrafficHistory{} },
+				Drained: func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { work(); return api.Drain{} }}
 			ctx, leave := context.WithTimeout(t.Context(), 10500*time.Millisecond)
 			defer leave()
 			r := httptest.NewRequestWithContext(ctx, "GET", x.path, nil)

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/hostport"
 )
 
@@ -22,7 +22,7 @@ type hostPort struct{ Host, Port string }
 
 func (p hostPort) String() string { return net.JoinHostPort(p.Host, p.Port) }
 
-func (q *request) newOnboarding(s *admin.Status) *onboarding {
+func (q *request) newOnboarding(s *api.Status) *onboarding {
 	f := &onboarding{Registering: q.Registering(), Local: true, Add: q.May("admin")}
 	for _, r := range sortedByName(s.Replicas) {
 		if len(r.Addresses.MCMP) == 0 {

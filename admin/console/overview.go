@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -16,15 +16,15 @@ import (
 type overviewPage struct {
 	Clients  clientHealth
 	Health   health
-	Status   admin.Status
+	Status   api.Status
 	Troubles []problemGroup
 	Replicas []replicaRow
 	First    *onboarding // registration instructions; set only while no worker is registered
 
 	// Lost lists unhealthy workers, and Held lists drains and holds. More reports whether any list
 	// on the page was truncated.
-	Lost []admin.WorkerTrouble
-	Held []admin.Intent
+	Lost []api.WorkerTrouble
+	Held []api.Intent
 	More bool
 }
 
@@ -33,7 +33,7 @@ type problemGroup struct {
 	problem.Kind
 	Cause  string
 	Advice string // Markdown
-	Cases  []admin.Problem
+	Cases  []api.Problem
 	Help   []link
 }
 
@@ -41,7 +41,7 @@ type link struct{ Text, URL string }
 
 // replicaRow is a row of the replica table.
 type replicaRow struct {
-	admin.Replica
+	api.Replica
 	Self    bool   // the replica that serves this page
 	URL     string // URL of its console, if the browser can reach it directly
 	Behind  uint64 // number of log entries that the replica lags behind
@@ -68,7 +68,7 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	}
 	o.Clients = c.clients.get(&list, q.Recent(), verdictsOf(s.Workers))
 	o.Clients.addProblems(s.Problems)
-	if o.Clients.Colour != "bad" && slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Unobserved && w.Usable }) {
+	if o.Clients.Colour != "bad" && slices.ContainsFunc(list.Workers, func(w api.Worker) bool { return w.Unobserved && w.Usable }) {
 		o.Clients.health = health{"Unknown", "some", "No replica recorded whether the workers were reachable at that time."}
 	}
 	isEmpty := s.Workers.Total == 0 && o.Clients.Total == 0 && len(s.Workers.Failing) == 0
@@ -80,7 +80,7 @@ func (c *Console) loadOverview(q *request) (any, error) {
 
 // groupProblems groups the problems by kind and cause, so that the advice appears only once. It has the names
 // of the first problem.
-func (q *request) groupProblems(s *admin.Status) (list []problemGroup) {
+func (q *request) groupProblems(s *api.Status) (list []problemGroup) {
 	for _, p := range s.Problems {
 		i := slices.IndexFunc(list, func(t problemGroup) bool { return t.Code == p.Code && t.Cause == p.Cause })
 		if i < 0 {
@@ -108,7 +108,7 @@ var helpPages = map[string][]string{
 }
 
 // helpLinks returns links to the pages that help with a problem.
-func (q *request) helpLinks(p *admin.Problem) (list []link) {
+func (q *request) helpLinks(p *api.Problem) (list []link) {
 	for _, page := range q.menu {
 		switch {
 		case !slices.Contains(helpPages[p.Code], page.Path):
@@ -128,7 +128,7 @@ func aliasURL(alias string) string {
 	return "http://" + alias
 }
 
-func (q *request) replicaRows(s *admin.Status) (list []replicaRow) {
+func (q *request) replicaRows(s *api.Status) (list []replicaRow) {
 	last, fewest := uint64(0), s.Workers.Total
 	for _, r := range s.Replicas {
 		last = max(last, r.AppliedIndex)
@@ -141,7 +141,7 @@ func (q *request) replicaRows(s *admin.Status) (list []replicaRow) {
 		row := replicaRow{Replica: r, Self: r.ID == s.Replica.ID, Reaches: max(0, s.Workers.Total-r.UnreachableWorkers), CutOff: r.UnreachableWorkers > fewest}
 		// Peer reports can be a second old, so every replica appears slightly behind. Show the gap
 		// only if it persists long enough to be reported as a problem.
-		if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.Lagging && p.Replica == r.Name }) {
+		if slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Code == problem.Lagging && p.Replica == r.Name }) {
 			row.Behind = last - r.AppliedIndex
 		}
 		if i := slices.IndexFunc(others, func(o peerLink) bool { return o.id == r.ID && o.Tunnel == "" }); i >= 0 {

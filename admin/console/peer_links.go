@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -31,7 +31,7 @@ func (q *request) Health() pageHealth {
 	return pageHealth{q.healthOf(&s), s.Clients == problem.ClientsFailing}
 }
 
-func (c *Console) healthOf(s *admin.Status) health {
+func (c *Console) healthOf(s *api.Status) health {
 	h := health{Colour: "some"}
 	h.Word, h.Rest = c.HeadlineParts(s)
 	switch {
@@ -57,7 +57,7 @@ func (q *request) Others() []peerLink {
 	return q.peerLinks(&s)
 }
 
-func (q *request) peerLinks(s *admin.Status) (list []peerLink) {
+func (q *request) peerLinks(s *api.Status) (list []peerLink) {
 	here := hostport.Host(s.Replica.Addresses.Cluster)
 	for _, r := range sortedByName(s.Replicas) {
 		host, port, err := net.SplitHostPort(r.Addresses.Admin)
@@ -88,8 +88,8 @@ func (q *request) peerLinks(s *admin.Status) (list []peerLink) {
 }
 
 // sortedByName returns a copy of replicas sorted by name.
-func sortedByName(replicas []admin.Replica) []admin.Replica {
-	return slices.SortedFunc(slices.Values(replicas), func(a, b admin.Replica) int {
+func sortedByName(replicas []api.Replica) []api.Replica {
+	return slices.SortedFunc(slices.Values(replicas), func(a, b api.Replica) int {
 		if n := textfmt.Natural(a.Name, b.Name); n != 0 {
 			return n
 		}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/internal/outcome"
 )
@@ -16,9 +16,9 @@ const (
 )
 
 // traffic returns the same statistics to all parts of a page. They are empty in a historical view.
-func (q *request) traffic() *admin.TrafficHistory {
+func (q *request) traffic() *api.TrafficHistory {
 	if q.cachedTraffic == nil {
-		q.cachedTraffic = new(admin.TrafficHistory)
+		q.cachedTraffic = new(api.TrafficHistory)
 		if q.At == "" {
 			*q.cachedTraffic = q.Traffic(q.Context())
 		}
@@ -27,7 +27,7 @@ func (q *request) traffic() *admin.TrafficHistory {
 }
 
 // Recent returns the last minute's traffic.
-func (q *request) Recent() admin.RecentTraffic { return q.traffic().Recent }
+func (q *request) Recent() api.RecentTraffic { return q.traffic().Recent }
 
 // failing returns the applications that the status reports as failing or affected, or nil in a historical view.
 func (q *request) failing() []verdict {
@@ -37,7 +37,7 @@ func (q *request) failing() []verdict {
 	return verdictsOf(q.Status().Workers)
 }
 
-func errorShare(r admin.Rate) float64 {
+func errorShare(r api.Rate) float64 {
 	if r.Requests == 0 {
 		return 0
 	}
@@ -45,7 +45,7 @@ func errorShare(r admin.Rate) float64 {
 }
 
 // errorClass returns the CSS class for an error rate, or "" if the rate is unremarkable.
-func errorClass(r admin.Rate) string {
+func errorClass(r api.Rate) string {
 	switch share := errorShare(r); {
 	case share >= highErrorShare:
 		return "bad"
@@ -56,7 +56,7 @@ func errorClass(r admin.Rate) string {
 }
 
 // formatErrorShare formats the share of failed requests, such as "2.5%".
-func formatErrorShare(r admin.Rate) string {
+func formatErrorShare(r api.Rate) string {
 	if r.Requests == 0 {
 		return "–"
 	}
@@ -65,12 +65,12 @@ func formatErrorShare(r admin.Rate) string {
 
 // A linkedRate is a rate whose error figure links to the failed requests.
 type linkedRate struct {
-	admin.Rate
+	api.Rate
 	URL string
 }
 
 // Linked adds a link to a rate. The filter argument has alternating parameter names and values.
-func (q *request) Linked(r admin.Rate, filter ...string) linkedRate {
+func (q *request) Linked(r api.Rate, filter ...string) linkedRate {
 	return linkedRate{r, q.ErrorsURL(filter...)}
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -63,7 +63,7 @@ func (c *Console) loadRequests(q *request) (any, error) {
 	}
 	var err error
 	p.Result, err = c.Requests(q.Context(), v)
-	if wrong, ok := errors.AsType[admin.InvalidRequestError](err); ok {
+	if wrong, ok := errors.AsType[api.InvalidRequestError](err); ok {
 		p.Wrong = wrong.Error()
 		p.Field = wrong.Field
 		return p, nil
@@ -73,10 +73,10 @@ func (c *Console) loadRequests(q *request) (any, error) {
 
 // requestPage explains one request.
 type requestPage struct {
-	admin.RequestReport
+	api.RequestReport
 	ID         string
-	Steps      []admin.Step // the routing steps, except those about single workers
-	Candidates []admin.Step
+	Steps      []api.Step // the routing steps, except those about single workers
+	Candidates []api.Step
 	Rows       []eventRow
 	Command    string
 }
@@ -101,7 +101,7 @@ func (c *Console) loadRequest(q *request) (any, error) {
 }
 
 // RequestURL returns the URL of a request's page.
-func (q *request) RequestURL(id string) string { return admin.URLFor("/requests/{id}", id, nil) }
+func (q *request) RequestURL(id string) string { return api.URLFor("/requests/{id}", id, nil) }
 
 // RequestLinks returns links to the requests that a filter selects.
 func (q *request) RequestLinks(name, value string) []link {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -20,11 +21,11 @@ func TestRequestsRequireTheDrainRole(t *testing.T) {
 	list := func(context.Context, url.Values) (requestlog.Result, error) {
 		return requestlog.Result{Requests: []requestlog.Request{{ID: "1", Path: "/private"}}}, nil
 	}
-	one := func(context.Context, string) (admin.RequestReport, error) {
-		return admin.RequestReport{Request: &requestlog.Request{Path: "/private"}}, nil
+	one := func(context.Context, string) (api.RequestReport, error) {
+		return api.RequestReport{Request: &requestlog.Request{Path: "/private"}}, nil
 	}
 	pages := New(Config{Log: slog.New(slog.DiscardHandler), Status: sampleStatus, Requests: list, Request: one,
-		HeadlineParts: emptyHeadline, Counters: noCounters, Traffic: func(context.Context) (h admin.TrafficHistory) { return h }}).Pages()
+		HeadlineParts: emptyHeadline, Counters: noCounters, Traffic: func(context.Context) (h api.TrafficHistory) { return h }}).Pages()
 	var tokens []admin.Token
 	for _, role := range []string{"view", "drain"} {
 		tokens = append(tokens, admin.Token{Name: role, Role: role, Hash: sha256.Sum256([]byte(role))})
@@ -41,10 +42,10 @@ func TestRequestsRequireTheDrainRole(t *testing.T) {
 }
 
 func TestFiltersReachTheSearchTheFormAndTheCommand(t *testing.T) {
-	q := requestFor("/requests?status=+5xx+&worker=&other=1", admin.Status{}, admin.Workers{})
+	q := requestFor("/requests?status=+5xx+&worker=&other=1", api.Status{}, api.Workers{})
 	q.Requests = func(_ context.Context, query url.Values) (requestlog.Result, error) {
 		wantEqual(t, "query", query.Encode(), "status=5xx")
-		return requestlog.Result{}, admin.InvalidRequestError{Field: "status", Err: errors.New("the reason")}
+		return requestlog.Result{}, api.InvalidRequestError{Field: "status", Err: errors.New("the reason")}
 	}
 	page := mustLoad[*requestsPage](t, q, q.loadRequests)
 	wantEqual(t, "form", page.Asked, map[string]string{"status": "5xx"})
@@ -66,12 +67,12 @@ func TestSourceOfFailuresRequiresTheDrainRoleAndAWorkersFault(t *testing.T) {
 		"an unknown cause": {"drain", outcome.Unknown, nil, false},
 		"the search fails": {"drain", outcome.WorkerError, errors.ErrUnsupported, false},
 	} {
-		q := requestFor("/", admin.Status{}, admin.Workers{})
+		q := requestFor("/", api.Status{}, api.Workers{})
 		q.Role = c.role
 		q.Requests = func(context.Context, url.Values) (requestlog.Result, error) {
 			return requestlog.Result{Requests: slices.Repeat([]requestlog.Request{failure}, errorrate.MinFailures)}, c.err
 		}
-		source := q.findFailureSource(&verdict{FailingApplication: admin.FailingApplication{Context: "/shop", Cause: c.cause}})
+		source := q.findFailureSource(&verdict{FailingApplication: api.FailingApplication{Context: "/shop", Cause: c.cause}})
 		wantEqual(t, name, source != nil && strings.Contains(source.Finding, "/shop/poll"), c.want)
 	}
 }

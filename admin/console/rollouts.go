@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // rolloutsPage is the content of the Rollouts page.
 type rolloutsPage struct {
-	Rollouts     []admin.Rollout     `json:"rollouts"`
-	Rolls        []admin.Roll        `json:"rolls,omitempty"`
-	LiveVersions []admin.LiveVersion `json:"live_versions,omitempty"`
+	Rollouts     []api.Rollout     `json:"rollouts"`
+	Rolls        []api.Roll        `json:"rolls,omitempty"`
+	LiveVersions []api.LiveVersion `json:"live_versions,omitempty"`
 }
 
 // loadRollouts returns the rollouts and the rolling deployments, now or at the time being viewed.
@@ -33,9 +33,9 @@ func (a *actionDialog) RolloutAction() string {
 }
 
 // setRolloutStage determines the stage of an action on a rollout.
-func (a *actionDialog) setRolloutStage(s admin.Status) {
+func (a *actionDialog) setRolloutStage(s api.Status) {
 	balancer := a.Fields.Get("balancer")
-	var named, atPath []*admin.Rollout
+	var named, atPath []*api.Rollout
 	for i := range s.Rollouts {
 		switch r := &s.Rollouts[i]; {
 		case balancer != "" && !strings.EqualFold(balancer, r.Balancer):

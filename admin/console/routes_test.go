@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestEveryPageRequiresAToken(t *testing.T) {
@@ -43,8 +44,8 @@ func TestHeadOfLivePageCompletes(t *testing.T) {
 func TestWorkerNamesThatAreNotPathSegments(t *testing.T) {
 	for _, name := range []string{".", "..", "/"} {
 		base := startConsole(t, func(c *Config) {
-			c.Workers = func() admin.Workers {
-				return admin.Workers{Workers: []admin.Worker{{Route: name, Status: "unreachable"}}}
+			c.Workers = func() api.Workers {
+				return api.Workers{Workers: []api.Worker{{Route: name, Status: "unreachable"}}}
 			}
 		}).URL
 		assertPageContains(t, base+new(request).Worker(name)+"&q=x", `data-worker="`+name+`"`, `<input type="hidden" name="route" value="`+name+`">`)

@@ -8,19 +8,19 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
 // settingDialog is the dialog that edits one setting.
 type settingDialog struct {
-	admin.SharedKey
+	api.SharedKey
 	Index uint64 // the log index of the state that has this value
 	Seen  string // identifies the value; see dialog_conflicts.js
 	Done  string // the log index of the change, if the setting has just been changed
 	Fixed string // why the setting cannot be edited in the console
 
-	Since []admin.SettingsEntry // in a conflict, the changes since the dialog was opened
+	Since []api.SettingsEntry // in a conflict, the changes since the dialog was opened
 }
 
 // maxEditableBytes is the length of the longest value that the form can edit.
@@ -32,9 +32,9 @@ func (c *Console) loadSettingDialog(q *request) (any, error) {
 		return nil, err
 	}
 	v := q.URL.Query()
-	at := slices.IndexFunc(all.Keys, func(k admin.SharedKey) bool { return k.Key == v.Get("key") })
+	at := slices.IndexFunc(all.Keys, func(k api.SharedKey) bool { return k.Key == v.Get("key") })
 	if at < 0 {
-		return nil, admin.InvalidRequestError{Field: "key", Err: errors.New("unknown shared setting " + v.Get("key"))}
+		return nil, api.InvalidRequestError{Field: "key", Err: errors.New("unknown shared setting " + v.Get("key"))}
 	}
 	s := &settingDialog{SharedKey: all.Keys[at], Index: all.Index, Done: v.Get("done")}
 	s.Seen = fmt.Sprintf("%x", sha256.Sum256([]byte(s.Value)))
@@ -51,9 +51,9 @@ func (c *Console) loadSettingDialog(q *request) (any, error) {
 }
 
 // settingsChangesAfter returns the latest changes after a log index, with their diffs.
-func (c *Console) settingsChangesAfter(index uint64, d fsm.Disclosure) []admin.SettingsEntry {
+func (c *Console) settingsChangesAfter(index uint64, d fsm.Disclosure) []api.SettingsEntry {
 	const limit = 10
-	return slices.DeleteFunc(c.SettingsHistory(limit, true, d).Changes, func(e admin.SettingsEntry) bool { return e.Index <= index })
+	return slices.DeleteFunc(c.SettingsHistory(limit, true, d).Changes, func(e api.SettingsEntry) bool { return e.Index <= index })
 }
 
 // TakesWordList reports whether the value is either auto or a list of words, which fits on one line.

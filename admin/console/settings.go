@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -13,8 +13,8 @@ import (
 type settingsPage struct {
 	Index  uint64
 	Groups []settingGroup
-	Latest *admin.SettingsEntry // the change that can be undone; nil if there is none
-	Differ []string             // replicas whose configuration file has different values
+	Latest *api.SettingsEntry // the change that can be undone; nil if there is none
+	Differ []string           // replicas whose configuration file has different values
 }
 
 // settingGroup holds the settings of one section.
@@ -25,7 +25,7 @@ type settingGroup struct {
 
 // settingRow is a setting whose value is abbreviated to fit the table.
 type settingRow struct {
-	admin.SharedKey
+	api.SharedKey
 	Items int      // number of items, if the value is a list
 	First []string // the items that are shown
 }
@@ -67,7 +67,7 @@ func (c *Console) loadSettings(q *request) (any, error) {
 }
 
 // newSettingRow abbreviates list values, because there can be thousands of rules.
-func newSettingRow(k admin.SharedKey) settingRow {
+func newSettingRow(k api.SharedKey) settingRow {
 	const limit, width = 20, 300
 	x := settingRow{SharedKey: k}
 	if !k.List {

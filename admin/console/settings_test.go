@@ -4,21 +4,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
 // The page shows each shared setting with its description. Long lists are abbreviated.
 func TestSettingsPage(t *testing.T) {
-	rules := admin.SharedKey{Key: "shared.rules", List: true, Value: strings.Repeat("- {action: reject}\n", 9000), Meaning: "What happens"}
-	keys := []admin.SharedKey{
+	rules := api.SharedKey{Key: "shared.rules", List: true, Value: strings.Repeat("- {action: reject}\n", 9000), Meaning: "What happens"}
+	keys := []api.SharedKey{
 		{Key: "shared.no_context_status", Value: "410", Default: "404", Takes: "400 to 599", Meaning: "Status of <b>", Files: map[string]string{"lb2": "404 in its file, 410 in the log"}},
 		{Key: "shared.failover", Value: "deterministic", Default: "deterministic", Words: []string{"deterministic", "load_balanced"}},
 		rules,
 	}
 	base := startConsole(t, func(c *Config) {
-		c.Settings = func(at string, _ fsm.Disclosure) (admin.SharedKeys, error) {
-			return admin.SharedKeys{Index: 7, Keys: keys}, nil
+		c.Settings = func(at string, _ fsm.Disclosure) (api.SharedKeys, error) {
+			return api.SharedKeys{Index: 7, Keys: keys}, nil
 		}
 	}).URL
 	assertPageContains(t, base+"/settings", "The configuration file on <bdi>lb2</bdi>", "<code>410</code> <span class=\"quiet\">default: 404</span>", "Status of &lt;b&gt;", "9,000 items", "Showing the first 20 of 9,000 items.",
@@ -38,10 +38,10 @@ func TestSettingsPage(t *testing.T) {
 }
 
 func TestOnlyTheLatestChangeOfTheSettingsCanBeUndone(t *testing.T) {
-	past := admin.SettingsHistory{Changes: []admin.SettingsEntry{{Index: 7, Source: "console:<ann>", Summary: "rules 0 -> 1"}}}
+	past := api.SettingsHistory{Changes: []api.SettingsEntry{{Index: 7, Source: "console:<ann>", Summary: "rules 0 -> 1"}}}
 	base := startConsole(t, func(c *Config) {
-		c.Settings = func(string, fsm.Disclosure) (admin.SharedKeys, error) { return admin.SharedKeys{}, nil }
-		c.SettingsHistory = func(int, bool, fsm.Disclosure) admin.SettingsHistory { return past }
+		c.Settings = func(string, fsm.Disclosure) (api.SharedKeys, error) { return api.SharedKeys{}, nil }
+		c.SettingsHistory = func(int, bool, fsm.Disclosure) api.SettingsHistory { return past }
 	}).URL
 	assertPageContains(t, base+"/settings", "/settings/undo?index=7", "console:&lt;ann&gt;")
 	assertPageContains(t, base+"/settings/undo?index=7", `data-index="7" data-revert="6"`)

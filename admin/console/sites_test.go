@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/internal/outcome"
@@ -13,19 +13,19 @@ import (
 )
 
 // siteWorker returns a worker that serves the host at /, with and without "www.".
-func siteWorker(route, host string) admin.Worker {
-	return admin.Worker{Route: route, Status: "up", Usable: true,
-		Contexts: []admin.Context{{Path: "/", Host: host, Aliases: []string{host, "www." + host}, Effective: enabled}}}
+func siteWorker(route, host string) api.Worker {
+	return api.Worker{Route: route, Status: "up", Usable: true,
+		Contexts: []api.Context{{Path: "/", Host: host, Aliases: []string{host, "www." + host}, Effective: enabled}}}
 }
 
 // startSites serves a console for the workers and a rollout of vip.blog.example/, and returns its URL.
-func startSites(t *testing.T, workers ...admin.Worker) string {
+func startSites(t *testing.T, workers ...api.Worker) string {
 	status := sampleStatus()
-	status.Rollouts = []admin.Rollout{{Context: "/", Alias: "vip.blog.example", Application: "vip.blog.example/", Target: "green",
-		State: "running", Percent: 25, Step: 1, RolloutPlan: admin.RolloutPlan{Steps: []int{25, 100}}, Old: admin.RolloutVersion{Workers: []string{"vip-1"}}}}
+	status.Rollouts = []api.Rollout{{Context: "/", Alias: "vip.blog.example", Application: "vip.blog.example/", Target: "green",
+		State: "running", Percent: 25, Step: 1, RolloutPlan: api.RolloutPlan{Steps: []int{25, 100}}, Old: api.RolloutVersion{Workers: []string{"vip-1"}}}}
 	return startConsole(t, func(c *Config) {
-		c.Status = func() admin.Status { return status }
-		c.Workers = func() admin.Workers { return admin.Workers{Workers: workers} }
+		c.Status = func() api.Status { return status }
+		c.Workers = func() api.Workers { return api.Workers{Workers: workers} }
 	}).URL
 }
 
@@ -46,7 +46,7 @@ func TestSitesWithTheirOwnWorkersNeedNoGroupColumns(t *testing.T) {
 	assertPageLacks(t, url, "git-1", "sso-1")
 
 	other := siteWorker("git-2", "git.example")
-	other.Contexts = append(other.Contexts, admin.Context{Path: "/api", Effective: enabled})
+	other.Contexts = append(other.Contexts, api.Context{Path: "/api", Effective: enabled})
 	url = startSites(t, git, other, sso) + "/applications"
 	assertPageContains(t, url, "<bdi>git-1</bdi>", "<bdi>git-2</bdi>")
 	assertPageLacks(t, url, "sso-1")
@@ -63,14 +63,14 @@ func TestPageOfASiteShowsOnlyItsWorkersAndItsRollout(t *testing.T) {
 }
 
 func TestPageOfASiteShowsItsOutcomes(t *testing.T) {
-	recent := admin.RecentTraffic{Sites: map[string]admin.RecentRate{
+	recent := api.RecentTraffic{Sites: map[string]api.RecentRate{
 		"git.example/": {Outcomes: outcome.Counts{outcome.Unknown: 20, outcome.Incomplete: 30, outcome.Maintenance: 150}},
 		"sso.example/": {Outcomes: outcome.Counts{outcome.ProxyError: 1}},
 	}}
-	workers := []admin.Worker{siteWorker("git-1", "git.example"), siteWorker("sso-1", "sso.example")}
+	workers := []api.Worker{siteWorker("git-1", "git.example"), siteWorker("sso-1", "sso.example")}
 	url := startConsole(t, func(c *Config) {
-		c.Workers = func() admin.Workers { return admin.Workers{Workers: workers} }
-		c.Traffic = func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{Recent: recent} }
+		c.Workers = func() api.Workers { return api.Workers{Workers: workers} }
+		c.Traffic = func(context.Context) api.TrafficHistory { return api.TrafficHistory{Recent: recent} }
 	}).URL + "/application?path=git.example/"
 	assertPageContains(t, url, `outcome=incomplete">incomplete</a> <span class="chip bad">failed`, `30</td><td class="number">15%`,
 		">maintenance</th>", "the outcome was not recorded")
@@ -79,9 +79,9 @@ func TestPageOfASiteShowsItsOutcomes(t *testing.T) {
 
 func TestPageOfAnApplicationHasOnlyItsQueuesAndCharts(t *testing.T) {
 	queues := []overload.Usage{{Context: "/"}, {Context: "/", Alias: "a.example"}, {Context: "/", Alias: "b.example"}, {Context: "/api"}}
-	list := admin.Workers{Workers: []admin.Worker{siteWorker("w1", "a.example"), siteWorker("w2", "b.example")}}
+	list := api.Workers{Workers: []api.Worker{siteWorker("w1", "a.example"), siteWorker("w2", "b.example")}}
 	for host, want := range map[string][]overload.Usage{"": queues[:3], "a.example": queues[:2]} {
-		q := requestFor("/application?path="+host+"/", admin.Status{Concurrency: queues}, list)
+		q := requestFor("/application?path="+host+"/", api.Status{Concurrency: queues}, list)
 		q.Counters = func(_ context.Context, asked counters.Query) []counters.Replica {
 			wantEqual(t, "query", asked, counters.Query{Context: "/", Host: host})
 			return []counters.Replica{}
@@ -94,14 +94,14 @@ func TestPageOfAnApplicationHasOnlyItsQueuesAndCharts(t *testing.T) {
 
 func TestSelectorMatchesContextsByIdentityOrAlias(t *testing.T) {
 	w := siteWorker("w1", "a.example")
-	lost := admin.Context{Path: "/", Host: "b.example"} // no worker has it
+	lost := api.Context{Path: "/", Host: "b.example"} // no worker has it
 	for selector, want := range map[string][2]bool{
 		"/":              {true, true},
 		"/api":           {false, false},
 		"www.a.example/": {true, false},
 		"b.example/":     {false, true},
 	} {
-		matches := contextFilter([]admin.Worker{w}, appid.Parse(selector))
+		matches := contextFilter([]api.Worker{w}, appid.Parse(selector))
 		wantEqual(t, selector, [2]bool{matches(&w.Contexts[0]), matches(&lost)}, want)
 	}
 }
@@ -109,22 +109,22 @@ func TestSelectorMatchesContextsByIdentityOrAlias(t *testing.T) {
 func TestRolloutOfAnApplicationHasItsPathHostAndAWorker(t *testing.T) {
 	w := siteWorker("w1", "a.example")
 	w.Contexts[0].Aliases = []string{"www.a.example"} // the list can be truncated
-	own := admin.RolloutVersion{Workers: []string{"w1"}}
-	rollouts := []admin.Rollout{
+	own := api.RolloutVersion{Workers: []string{"w1"}}
+	rollouts := []api.Rollout{
 		{Context: "/", Alias: "a.example", Old: own},
 		{Context: "/", Alias: "www.a.example", New: own},
 		{Context: "/api", Alias: "a.example", Old: own},
 		{Context: "/", Alias: "b.example", Old: own},
 		{Context: "/", Alias: "a.example"},
 	}
-	q := requestFor("/application?path=a.example/", admin.Status{Rollouts: rollouts}, admin.Workers{Workers: []admin.Worker{w}})
+	q := requestFor("/application?path=a.example/", api.Status{Rollouts: rollouts}, api.Workers{Workers: []api.Worker{w}})
 	wantEqual(t, "rollouts", mustLoad[*applicationPage](t, q, q.loadApplication).Rollouts, rollouts[:2])
 }
 
 func TestWorkerWithTheNamesOfADeclaredSiteIsNotCountedForIt(t *testing.T) {
 	stray := siteWorker("stray-1", "git.example")
 	stray.Contexts[0].Displaced = true
-	stray.Unrouted = []admin.Unrouted{{Path: "/", Aliases: []string{"git.example"}, Why: "the reason"}}
+	stray.Unrouted = []api.Unrouted{{Path: "/", Aliases: []string{"git.example"}, Why: "the reason"}}
 	stray.Balancer = "stray"
 	url := startSites(t, siteWorker("git-1", "git.example"), stray)
 	assertPageContains(t, url+"/applications", "Not routed", "stray-1", "the reason", `<span class="good">1</span>`)
@@ -132,9 +132,9 @@ func TestWorkerWithTheNamesOfADeclaredSiteIsNotCountedForIt(t *testing.T) {
 }
 
 func TestDeclaredSiteWithoutWorkersIsListedWithTheReason(t *testing.T) {
-	vacant := admin.Unavailable{Context: "/", Host: "new.example", Hosts: []string{"new.example"}, Balancer: "new", Why: "the reason"}
+	vacant := api.Unavailable{Context: "/", Host: "new.example", Hosts: []string{"new.example"}, Balancer: "new", Why: "the reason"}
 	url := startConsole(t, func(c *Config) {
-		c.Workers = func() admin.Workers { return admin.Workers{Unavailable: []admin.Unavailable{vacant}} }
+		c.Workers = func() api.Workers { return api.Workers{Unavailable: []api.Unavailable{vacant}} }
 	}).URL
 	assertPageContains(t, url+"/applications", "new.example", "the reason")
 }
@@ -148,10 +148,10 @@ func TestSiteUnderASharedHostHasItsOwnRow(t *testing.T) {
 	assertPageLacks(t, url+"/application?path=p.example/", "wiki-1")
 	assertPageContains(t, startSites(t, wiki)+"/application?path=p.example/", "<bdi>p.example/wiki</bdi>")
 
-	list := admin.Workers{Workers: []admin.Worker{home, wiki}}
-	failing := verdictsOf(admin.WorkerSums{Failing: []admin.FailingApplication{{Host: "p.example", Context: "/wiki", Workers: []string{"wiki-1"}}}})
+	list := api.Workers{Workers: []api.Worker{home, wiki}}
+	failing := verdictsOf(api.WorkerSums{Failing: []api.FailingApplication{{Host: "p.example", Context: "/wiki", Workers: []string{"wiki-1"}}}})
 	states := map[string]appState{}
-	for _, a := range applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, failing) {
+	for _, a := range applicationsOn(groupIntoFleets(list.Workers), &list, api.RecentTraffic{}, failing) {
 		states[a.Name()] = a.State
 	}
 	wantEqual(t, "states", states, map[string]appState{"p.example/": appHealthy, "p.example/wiki": appFailing})

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -27,7 +27,7 @@ var templateFuncs = template.FuncMap{
 	"lower":      strings.ToLower,
 	"marked":     renderBackticks,
 	"diffLines":  diffLines,
-	"earliest":   admin.EarliestMoment,
+	"earliest":   api.EarliestMoment,
 	"address":    func(path string) string { return (&url.URL{Path: path}).String() },
 }
 
@@ -127,7 +127,7 @@ func (q *request) Worker(route string) string {
 	if q.At != "" {
 		v.Set("at", q.At)
 	}
-	return admin.URLFor("/workers/{route}", route, v)
+	return api.URLFor("/workers/{route}", route, v)
 }
 
 func buildURL(u url.URL, v url.Values, parameters []string) string {

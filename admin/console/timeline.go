@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // timeline is the graphical view of the events in a period.
@@ -57,7 +57,7 @@ const timelineSteps = 60
 
 // buildTimeline returns the timeline for a query. The default length is one hour, or ten minutes if
 // the history is shorter than that.
-func (q *request) buildTimeline(ask admin.HistoryQuery, list *admin.History) (t timeline, err error) {
+func (q *request) buildTimeline(ask api.HistoryQuery, list *api.History) (t timeline, err error) {
 	v := q.URL.Query()
 	length := timelineLengths[1]
 	if list.Earlier == "" && time.Since(list.Since) < timelineLengths[0].Duration {
@@ -71,7 +71,7 @@ func (q *request) buildTimeline(ask admin.HistoryQuery, list *admin.History) (t 
 	t.Length = length.Name
 	t.To, ask.Until = q.endOfTimeline(length.Duration, v.Get("end"))
 	t.From = t.To.Add(-length.Duration)
-	ask.Since, ask.Limit = t.From.Format(time.RFC3339), admin.MostHappenings
+	ask.Since, ask.Limit = t.From.Format(time.RFC3339), api.MostHappenings
 	past, err := q.History(ask)
 	if err != nil { // the period ends before the history starts, so the timeline stays empty
 		return t, nil
@@ -141,9 +141,9 @@ const timelineSlots = 300
 const maxRows = 6
 
 // stackSpans distributes spans, which are sorted by their start, over rows in which they do not overlap.
-func stackSpans(spans []admin.Span) (rows [][]admin.Span) {
+func stackSpans(spans []api.Span) (rows [][]api.Span) {
 	for _, s := range spans {
-		i := slices.IndexFunc(rows, func(row []admin.Span) bool {
+		i := slices.IndexFunc(rows, func(row []api.Span) bool {
 			end := row[len(row)-1].To
 			return end != nil && !end.After(s.From)
 		})
@@ -160,7 +160,7 @@ func stackSpans(spans []admin.Span) (rows [][]admin.Span) {
 
 // buildBars converts spans to bars. Unreachability bars that would cover each other are merged into
 // the first.
-func (t *timeline) buildBars(spans []admin.Span, class string) (list []timelineBar) {
+func (t *timeline) buildBars(spans []api.Span, class string) (list []timelineBar) {
 	type place struct{ from, to int }
 	more := map[place]int{}
 	at := map[place]int{} // index in list
@@ -190,7 +190,7 @@ func (t *timeline) buildBars(spans []admin.Span, class string) (list []timelineB
 
 // buildMarks returns the marks for the events by one kind of author. Marks that would overlap are
 // merged into the latest.
-func (t *timeline) buildMarks(events []admin.Happening, by string) (list []timelineMark) {
+func (t *timeline) buildMarks(events []api.Happening, by string) (list []timelineMark) {
 	last := -1
 	for i := range events {
 		h := eventRow{Happening: events[i]}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -20,11 +20,11 @@ type whyPage struct {
 	Wrong  string            // validation error
 	Field  string            // name of the invalid field
 	First  string            // earliest available time; set if the requested time is before it
-	Answer *admin.Why        // nil if the form is empty or invalid
+	Answer *api.Why          // nil if the form is empty or invalid
 	Result string            // the response that the client gets
 	Good   bool              // a healthy worker handles the request
 	But    string            // the selected worker's problem, such as "is unreachable"
-	Steps  []admin.Step      // routing steps, except the first, the last and those about single workers
+	Steps  []api.Step        // routing steps, except the first, the last and those about single workers
 	State  time.Time         // timestamp of the cluster state that the explanation is based on
 
 	Workers []candidate
@@ -61,17 +61,17 @@ func (c *Console) loadWhy(q *request) (any, error) {
 	}
 	v["cookie"] = parsePastedCookie(y.Asked["cookie"])
 	v["header"] = textfmt.NonEmpty(v["header"]...)
-	question, err := admin.ReadQuestion(v)
+	question, err := api.ReadQuestion(v)
 	if err == nil {
-		var answer admin.Why
+		var answer api.Why
 		question.Disclosure = q.disclosure()
 		answer, err = c.Why(question)
 		y.Answer = &answer
 	}
 	if err != nil {
 		y.Answer, y.Wrong = nil, err.Error()
-		y.First = admin.EarliestMoment(err)
-		if wrong, ok := errors.AsType[admin.InvalidRequestError](err); ok {
+		y.First = api.EarliestMoment(err)
+		if wrong, ok := errors.AsType[api.InvalidRequestError](err); ok {
 			y.Field = wrong.Field
 		}
 		return y, nil
@@ -166,14 +166,14 @@ func (y *whyPage) Key() string {
 }
 
 // suggestRemedies lists the actions that would let the request for a host reach a worker again.
-func (y *whyPage) suggestRemedies(list *admin.Workers, holds []admin.Intent, host string) {
+func (y *whyPage) suggestRemedies(list *api.Workers, holds []api.Intent, host string) {
 	const limit = 5
 	path := y.Answer.Context
 	if x := y.Answer.Hold; x != nil {
 		y.Next = append(y.Next, advice{Context: x.Context, Alias: x.Alias, Release: true, Text: "was " + describeHold(&x.Hold) + " on all workers."})
 	}
 	for _, c := range y.Workers {
-		i := slices.IndexFunc(list.Workers, func(w admin.Worker) bool { return w.Route == c.Name })
+		i := slices.IndexFunc(list.Workers, func(w api.Worker) bool { return w.Route == c.Name })
 		if i < 0 {
 			continue
 		}
@@ -208,7 +208,7 @@ func (y *whyPage) suggestRemedies(list *admin.Workers, holds []admin.Intent, hos
 	}
 }
 
-func describeHold(h *admin.Hold) string {
+func describeHold(h *api.Hold) string {
 	word := map[string]string{"drain": "set to drain", "hold": "put on hold"}[h.Mode] + " by " + h.By
 	if h.Reason != "" {
 		word += " (" + h.Reason + ")"

@@ -5,53 +5,53 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
 // The page shows the API's explanation of a request and suggests remedies for errors.
 func TestWhyPage(t *testing.T) {
 	unavailable, unknown := 503, 404
-	var asked []admin.WhyRequest
-	hold := &admin.Hold{Mode: "hold", By: "ops", Reason: "new version"}
+	var asked []api.WhyRequest
+	hold := &api.Hold{Mode: "hold", By: "ops", Reason: "new version"}
 	url := startConsole(t, func(c *Config) {
-		c.Workers = func() admin.Workers {
-			on := func(h *admin.Hold) []admin.Context {
-				return []admin.Context{{Path: "/shop", Status: "ENABLED", Effective: "ENABLED", Hold: h}}
+		c.Workers = func() api.Workers {
+			on := func(h *api.Hold) []api.Context {
+				return []api.Context{{Path: "/shop", Status: "ENABLED", Effective: "ENABLED", Hold: h}}
 			}
-			return admin.Workers{Workers: []admin.Worker{
+			return api.Workers{Workers: []api.Worker{
 				{Route: "app-1", Status: "held", Hold: hold, Contexts: on(nil)},
 				{Route: "app-2", Status: "unreachable", Contexts: on(nil)},
 				{Route: "app-3", Status: "up", Usable: true, Contexts: on(hold)},
-				{Route: "app-10", Status: "up", Usable: true, Contexts: []admin.Context{{Path: "/shop", Status: "STOPPED", Effective: "STOPPED"}}},
-				{Route: "app-9", Status: "up", Usable: true, Contexts: []admin.Context{{Path: "/shop", Status: "STOPPED", Effective: "STOPPED"}}},
+				{Route: "app-10", Status: "up", Usable: true, Contexts: []api.Context{{Path: "/shop", Status: "STOPPED", Effective: "STOPPED"}}},
+				{Route: "app-9", Status: "up", Usable: true, Contexts: []api.Context{{Path: "/shop", Status: "STOPPED", Effective: "STOPPED"}}},
 			}}
 		}
-		c.Why = func(q admin.WhyRequest) (admin.Why, error) {
+		c.Why = func(q api.WhyRequest) (api.Why, error) {
 			asked = append(asked, q)
-			why := admin.Why{Index: 7, At: "2026-11-24T21:12:06Z", Context: "/shop", Steps: []admin.Step{{Step: "at", Detail: "7, 2026-11-24T21:12:06Z"}, {Step: "context", Detail: "/shop: <b>"}}}
+			why := api.Why{Index: 7, At: "2026-11-24T21:12:06Z", Context: "/shop", Steps: []api.Step{{Step: "at", Detail: "7, 2026-11-24T21:12:06Z"}, {Step: "context", Detail: "/shop: <b>"}}}
 			switch {
 			case q.At == "never":
-				return why, admin.InvalidRequestError{Field: "at", Err: &archive.TooEarlyError{Asked: "never", Earliest: "12"}}
+				return why, api.InvalidRequestError{Field: "at", Err: &archive.TooEarlyError{Asked: "never", Earliest: "12"}}
 			case q.Path == "/nothing", q.Host == "shop":
 				why.Context, why.Status, why.NoContext = "", &unknown, true
-				why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: "404, no context"})
+				why.Steps = append(why.Steps, api.Step{Step: "answer", Detail: "404, no context"})
 				return why, nil
 			case q.Path == "/lost":
 				why.Worker, why.Problem, why.Consequence = "app-2", "cannot be reached", "503 unless it is back"
-				why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: "app-2, but it cannot be reached: 503 unless it is back"})
+				why.Steps = append(why.Steps, api.Step{Step: "answer", Detail: "app-2, but it cannot be reached: 503 unless it is back"})
 				return why, nil
 			case len(q.Cookies) > 0:
 				why.Worker, why.Failover = "app-3", "session moved from app-1"
-				why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: "app-3", Detail: "app-3 up: takes new sessions"}, admin.Step{Step: "answer", Detail: "app-3, session moved from app-1"})
+				why.Steps = append(why.Steps, api.Step{Step: "worker", Worker: "app-3", Detail: "app-3 up: takes new sessions"}, api.Step{Step: "answer", Detail: "app-3, session moved from app-1"})
 				return why, nil
 			}
 			why.Status = &unavailable
 			for _, name := range []string{"app-1 held", "app-2 unreachable", "app-3 held", "app-9 up", "app-10 up"} {
 				worker, status, _ := strings.Cut(name, " ")
-				why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: worker, Status: status, Why: "whatever", Detail: name + ": whatever"})
+				why.Steps = append(why.Steps, api.Step{Step: "worker", Worker: worker, Status: status, Why: "whatever", Detail: name + ": whatever"})
 			}
-			why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: "503, no usable worker"})
+			why.Steps = append(why.Steps, api.Step{Step: "answer", Detail: "503, no usable worker"})
 			return why, nil
 		}
 	}).URL + "/why"
@@ -88,10 +88,10 @@ func TestPastedCookies(t *testing.T) {
 func TestRemedyBlamesTheWorkerOnlyIfItsStatusIsTheCause(t *testing.T) {
 	const stopped = "was stopped by the worker itself."
 	for status, want := range map[string]string{"up": stopped, "standby": stopped, "slow": stopped, "down": "is down."} {
-		w := admin.Worker{Route: "w1", Status: status, Usable: status == "slow", Contexts: []admin.Context{{Path: "/shop", Status: "STOPPED"}}}
-		y := whyPage{Answer: new(admin.Why), Workers: make([]candidate, 1)}
+		w := api.Worker{Route: "w1", Status: status, Usable: status == "slow", Contexts: []api.Context{{Path: "/shop", Status: "STOPPED"}}}
+		y := whyPage{Answer: new(api.Why), Workers: make([]candidate, 1)}
 		y.Answer.Context, y.Workers[0].Name = "/shop", "w1"
-		y.suggestRemedies(&admin.Workers{Workers: []admin.Worker{w}}, nil, "")
+		y.suggestRemedies(&api.Workers{Workers: []api.Worker{w}}, nil, "")
 		if len(y.Next) != 1 || !strings.HasPrefix(y.Next[0].Text, want) {
 			t.Errorf("%s: got %+v, want %q", status, y.Next, want)
 		}

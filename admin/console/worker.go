@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -19,7 +19,7 @@ type workerPage struct {
 	*workerRow // nil if the worker is unknown
 	Name       string
 	Known      bool
-	List       *admin.Workers
+	List       *api.Workers
 	Next       string // suggested next step
 	Removes    bool   // the user may remove the worker
 	Replicas   []replicaView
@@ -32,8 +32,8 @@ type workerPage struct {
 // workerAppRow is an application on a worker's page, with the targets of its buttons.
 type workerAppRow struct {
 	workerApp
-	Alias   string       // the host name for a drain or hold
-	Release admin.Intent // set if the application has a drain or hold
+	Alias   string     // the host name for a drain or hold
+	Release api.Intent // set if the application has a drain or hold
 }
 
 // replicaView is one replica's view of a worker.
@@ -77,7 +77,7 @@ func (c *Console) loadWorker(q *request) (any, error) {
 		reaches, known := p.Reachable[name]
 		p.Replicas = append(p.Replicas, replicaView{name, reaches, known, p.Hour.InFlight[name], totals[name]})
 	}
-	p.Search = parseSearch(q.URL.Query().Get("q"), contextPaths([]admin.Worker{*p.Worker}))
+	p.Search = parseSearch(q.URL.Query().Get("q"), contextPaths([]api.Worker{*p.Worker}))
 	var fit []workerApp
 	for i := range p.Contexts {
 		if c := &p.Contexts[i]; p.Search.Text == "" || p.Search.matchesApp(c) || p.Search.matchesHost(c, nil) {
@@ -98,7 +98,7 @@ func (c *Console) loadWorker(q *request) (any, error) {
 }
 
 // nextStep returns the suggested next step for a worker.
-func nextStep(w *admin.Worker) string {
+func nextStep(w *api.Worker) string {
 	if w.Awaited && w.Hold == nil {
 		return "A running worker returns by itself, normally with its next STATUS. If it does not, check what listens at its address."
 	}

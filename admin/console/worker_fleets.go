@@ -6,12 +6,12 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // fleet is a group of workers that run the same applications.
 type fleet struct {
-	Workers []*admin.Worker
+	Workers []*api.Worker
 	Usable  int
 	First   string // name of the worker that represents the fleet
 
@@ -32,8 +32,8 @@ type fleetKey struct {
 var seed = maphash.MakeSeed()
 
 // workerApps iterates over the applications of a worker.
-func workerApps(w *admin.Worker) iter.Seq2[appKey, *admin.Context] {
-	return func(yield func(appKey, *admin.Context) bool) {
+func workerApps(w *api.Worker) iter.Seq2[appKey, *api.Context] {
+	return func(yield func(appKey, *api.Context) bool) {
 		var hosts uint64
 		for i := range w.Contexts {
 			c := &w.Contexts[i]
@@ -51,14 +51,14 @@ func workerApps(w *admin.Worker) iter.Seq2[appKey, *admin.Context] {
 }
 
 // hashOfSitePath tells apart the sites under one host that have the same context path.
-func hashOfSitePath(c *admin.Context) uint64 {
+func hashOfSitePath(c *api.Context) uint64 {
 	if c.SitePath == "" {
 		return 0
 	}
 	return maphash.String(seed, c.SitePath) << 1
 }
 
-func fleetKeyOf(w *admin.Worker) fleetKey {
+func fleetKeyOf(w *api.Worker) fleetKey {
 	s := fleetKey{balancer: w.Balancer}
 	for at := range workerApps(w) {
 		s.sum += at.path * at.hosts
@@ -67,7 +67,7 @@ func fleetKeyOf(w *admin.Worker) fleetKey {
 }
 
 // groupIntoFleets groups the workers that run the same applications, largest fleet first.
-func groupIntoFleets(list []admin.Worker) (fleets []*fleet) {
+func groupIntoFleets(list []api.Worker) (fleets []*fleet) {
 	known := map[fleetKey]*fleet{}
 	for i := range list {
 		w := &list[i]

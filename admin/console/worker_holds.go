@@ -3,7 +3,7 @@ package console
 import (
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // A worker can have the same path on several sites. An action without a host name would cover all of
@@ -11,7 +11,7 @@ import (
 
 // distinguishingHost returns the host name of a worker's application if the worker has its path on
 // several sites, and otherwise "".
-func distinguishingHost(w *admin.Worker, c *admin.Context) string {
+func distinguishingHost(w *api.Worker, c *api.Context) string {
 	for i := range w.Contexts {
 		if other := &w.Contexts[i]; other != c && other.Path == c.Path {
 			return c.Host
@@ -21,8 +21,8 @@ func distinguishingHost(w *admin.Worker, c *admin.Context) string {
 }
 
 // releaseOf returns the drain or hold to release for a worker's application, which must have one.
-func releaseOf(holds []admin.Intent, w *admin.Worker, c *admin.Context) admin.Intent {
-	target := admin.Intent{Route: w.Route, Context: c.Path, Alias: c.Host, Hold: *c.Hold}
+func releaseOf(holds []api.Intent, w *api.Worker, c *api.Context) api.Intent {
+	target := api.Intent{Route: w.Route, Context: c.Path, Alias: c.Host, Hold: *c.Hold}
 	if c.Hold.AllWorkers {
 		target.Route = ""
 	}
@@ -39,13 +39,13 @@ func releaseOf(holds []admin.Intent, w *admin.Worker, c *admin.Context) admin.In
 }
 
 // namesAny reports whether one of the aliases is among the host names of a drain or hold.
-func namesAny(h *admin.Intent, aliases []string) bool {
+func namesAny(h *api.Intent, aliases []string) bool {
 	return slices.ContainsFunc(aliases, func(alias string) bool { return alias == h.Alias || slices.Contains(h.OtherNames, alias) })
 }
 
 // contextAt returns the application of a worker that a request for a host and context path reaches, or
 // nil. If no site has the host, it returns the first with the path.
-func contextAt(w *admin.Worker, host, path string) (found *admin.Context) {
+func contextAt(w *api.Worker, host, path string) (found *api.Context) {
 	for i := range w.Contexts {
 		switch c := &w.Contexts[i]; {
 		case c.Path != path:

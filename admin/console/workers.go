@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -17,13 +17,13 @@ const (
 
 // workersPage is the worker table. The URL specifies its filter, order and grouping.
 type workersPage struct {
-	List   admin.Workers
+	List   api.Workers
 	Search search
 	Usable int // available workers, before filtering
 	Total  int // workers that match the filter
 	Takes  int // matching workers that accept new sessions
 
-	Closed []admin.Intent    // cluster-wide drains and holds of the application being searched for
+	Closed []api.Intent      // cluster-wide drains and holds of the application being searched for
 	Only   []groupFilter     // active group filters
 	Kept   map[string]string // query parameters that the search form preserves
 	States []choice
@@ -88,7 +88,7 @@ func (c *Console) loadWorkers(q *request) (any, error) {
 	v := q.URL.Query()
 	p := &workersPage{List: list, Search: parseSearch(v.Get("q"), contextPaths(list.Workers)), Kept: map[string]string{},
 		States: markChosen(states, v.Get("state")), By: markChosen(groupings, v.Get("by"))}
-	if !slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Zone != "" }) {
+	if !slices.ContainsFunc(list.Workers, func(w api.Worker) bool { return w.Zone != "" }) {
 		p.By = slices.DeleteFunc(p.By, func(c choice) bool { return c.Value == "zone" })
 	}
 	for _, name := range []string{"at", "sort", "balancer", "domain", "zone", "like"} {
@@ -138,7 +138,7 @@ func (c *Console) loadWorkers(q *request) (any, error) {
 }
 
 // contextPaths iterates over the context paths of all workers.
-func contextPaths(list []admin.Worker) iter.Seq[string] {
+func contextPaths(list []api.Worker) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for i := range list {
 			for k := range list[i].Contexts {
@@ -192,7 +192,7 @@ func (r *workerRow) matchesState(state string) bool {
 	case "off":
 		return !r.Takes
 	case "held":
-		return r.Hold != nil || slices.ContainsFunc(r.Contexts, func(c admin.Context) bool { return c.Hold != nil })
+		return r.Hold != nil || slices.ContainsFunc(r.Contexts, func(c api.Context) bool { return c.Hold != nil })
 	}
 	return true
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -18,8 +18,8 @@ type workerGroup struct {
 	Rows         []*workerRow // rows to show; until finish is called, only workers that accept no new sessions
 
 	good        []*workerRow
-	last        *admin.Worker // last worker added, so that one with several virtual hosts is counted once
-	lastCounted bool          // the last worker is already counted in Takes
+	last        *api.Worker // last worker added, so that one with several virtual hosts is counted once
+	lastCounted bool        // the last worker is already counted in Takes
 }
 
 // groupRows groups the rows, starting with the groups that accept no new sessions. When grouped by

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -14,27 +14,27 @@ import (
 // workerRow is a row of the worker table. Rejected workers and unregistered workers with a drain or
 // hold also have rows.
 type workerRow struct {
-	*admin.Worker
-	Refused  *admin.RefusedWorker // set if a replica rejects the worker's messages
-	Apps     []workerApp          // the first applications that match the search
-	MoreApps int                  // number of matching applications omitted from Apps
-	Takes    bool                 // the worker accepts new sessions (for the applications in Apps, if any)
-	InFlight int64                // requests in flight on all replicas
-	Hour     admin.WorkerHour
-	Recent   admin.Rate // the last minute
-	Acts     bool       // the user may drain and hold the worker
+	*api.Worker
+	Refused  *api.RefusedWorker // set if a replica rejects the worker's messages
+	Apps     []workerApp        // the first applications that match the search
+	MoreApps int                // number of matching applications omitted from Apps
+	Takes    bool               // the worker accepts new sessions (for the applications in Apps, if any)
+	InFlight int64              // requests in flight on all replicas
+	Hour     api.WorkerHour
+	Recent   api.Rate // the last minute
+	Acts     bool     // the user may drain and hold the worker
 
 	grade int
 }
 
 // workerApp is an application on a worker.
 type workerApp struct {
-	*admin.Context
+	*api.Context
 	Takes     bool // the application accepts new sessions on this worker
 	SlowStart int  // the current weight in percent during slow start; otherwise 0
 }
 
-func newWorkerApp(w *admin.Worker, c *admin.Context) workerApp {
+func newWorkerApp(w *api.Worker, c *api.Context) workerApp {
 	return workerApp{c, c.Obstacles.IsAvailable(), w.SlowStart[c.Path]}
 }
 
@@ -55,7 +55,7 @@ const (
 
 // listWorkers returns the workers at the point in time being viewed. The list is shared between
 // requests and must not be modified.
-func (q *request) listWorkers() (admin.Workers, error) {
+func (q *request) listWorkers() (api.Workers, error) {
 	if q.At != "" {
 		list, err := q.WorkersAt(q.At)
 		list.Workers = slices.Clone(list.Workers)
@@ -71,7 +71,7 @@ func (q *request) listWorkers() (admin.Workers, error) {
 func (q *request) Acts() bool { return q.At == "" && q.May("drain") }
 
 // workerRows returns a row for every worker in list.
-func (q *request) workerRows(list *admin.Workers) []*workerRow {
+func (q *request) workerRows(list *api.Workers) []*workerRow {
 	rows := make([]*workerRow, 0, len(list.Workers)+len(list.Away)+len(list.Refused))
 	hours, recent := q.traffic().Workers, q.Recent().Workers
 	acts := q.Acts()
@@ -90,7 +90,7 @@ func (q *request) workerRows(list *admin.Workers) []*workerRow {
 	for _, r := range rows {
 		known[r.Route] = r
 	}
-	find := func(name string, w admin.Worker) *workerRow {
+	find := func(name string, w api.Worker) *workerRow {
 		r := known[name]
 		if r == nil {
 			r = &workerRow{Worker: &w, Acts: acts}
@@ -101,16 +101,16 @@ func (q *request) workerRows(list *admin.Workers) []*workerRow {
 	}
 	for i := range list.Away {
 		a := &list.Away[i]
-		r := find(a.Route, admin.Worker{Route: a.Route, Status: statusAway, Why: "not registered; the drain or hold applies again when the worker registers"})
+		r := find(a.Route, api.Worker{Route: a.Route, Status: statusAway, Why: "not registered; the drain or hold applies again when the worker registers"})
 		if a.Context == "" {
 			r.Hold = &a.Hold
 		} else {
-			r.Contexts = append(r.Contexts, admin.Context{Path: a.Context, Hold: &a.Hold})
+			r.Contexts = append(r.Contexts, api.Context{Path: a.Context, Hold: &a.Hold})
 		}
 	}
 	for i := range list.Refused {
 		x := &list.Refused[i]
-		w := admin.Worker{Route: x.Worker, Source: x.Source, Status: statusRefused, Why: "correct the worker's configuration and restart it"}
+		w := api.Worker{Route: x.Worker, Source: x.Source, Status: statusRefused, Why: "correct the worker's configuration and restart it"}
 		find(cmp.Or(x.Worker, x.Source), w).Refused = x
 	}
 	return rows
@@ -134,7 +134,7 @@ func (r *workerRow) setGrade() {
 func (r *workerRow) Class() string { return [...]string{"bad", "some", "good"}[r.grade] }
 
 // Unhealthy returns the first applications that fail their health check or are outliers on the worker.
-func (r *workerRow) Unhealthy() (list []*admin.Context) {
+func (r *workerRow) Unhealthy() (list []*api.Context) {
 	const limit = 3
 	for i := range r.Contexts {
 		if c := &r.Contexts[i]; c.Health != nil && !c.Health.Standby && len(list) < limit {

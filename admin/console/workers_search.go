@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // search is a search for workers or applications. A URL, or text that starts with a slash, is
@@ -72,7 +72,7 @@ func isUnderContext(path, context string) bool {
 }
 
 // matchesApp reports whether an application matches the search.
-func (s *search) matchesApp(c *admin.Context) bool {
+func (s *search) matchesApp(c *api.Context) bool {
 	switch {
 	case s.Path == "":
 		return containsLower(c.Path, s.text)
@@ -88,7 +88,7 @@ func containsLower(s, part string) bool { return strings.Contains(strings.ToLowe
 
 // matchesWorker reports whether the search matches the worker's own attributes, as opposed to its
 // applications.
-func (s *search) matchesWorker(w *admin.Worker) bool {
+func (s *search) matchesWorker(w *api.Worker) bool {
 	if s.Path != "" {
 		return false
 	}
@@ -99,7 +99,7 @@ func (s *search) matchesWorker(w *admin.Worker) bool {
 // matchesHost reports whether the search matches an alias of c. The "before" argument is the
 // worker's previous context, or nil. If both contexts are on the same virtual host, matchesHost
 // returns false, because those aliases have already been checked.
-func (s *search) matchesHost(c, before *admin.Context) bool {
+func (s *search) matchesHost(c, before *api.Context) bool {
 	if s.Path != "" || (before != nil && sameHosts(c, before)) {
 		return false
 	}
@@ -108,7 +108,7 @@ func (s *search) matchesHost(c, before *admin.Context) bool {
 
 // sameHosts reports whether two contexts of one worker are on the same virtual host, in which case
 // they share their alias slice.
-func sameHosts(a, b *admin.Context) bool {
+func sameHosts(a, b *api.Context) bool {
 	return len(a.Aliases) == len(b.Aliases) && (len(a.Aliases) == 0 || &a.Aliases[0] == &b.Aliases[0])
 }
 
@@ -121,7 +121,7 @@ func (s *search) matchesRow(r *workerRow) bool {
 		return true
 	}
 	matchesRefusal := r.Refused != nil && containsLower(r.Refused.Source+" "+r.Refused.Why, s.text)
-	return matchesRefusal || slices.ContainsFunc(r.Missing, func(m admin.Missing) bool { return containsLower(m.String(), s.text) })
+	return matchesRefusal || slices.ContainsFunc(r.Missing, func(m api.Missing) bool { return containsLower(m.String(), s.text) })
 }
 
 // collectApps stores the matching applications in r and reports whether any application or host
@@ -131,7 +131,7 @@ func (s *search) collectApps(r *workerRow) bool {
 	for i := range r.Contexts {
 		c := &r.Contexts[i]
 		if !s.matchesApp(c) {
-			var previous *admin.Context
+			var previous *api.Context
 			if i > 0 {
 				previous = &r.Contexts[i-1]
 			}

@@ -12,57 +12,57 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/eligibility"
 )
 
 // shopWorkers returns four workers. All but w4 run /shop, and none accepts new sessions for it.
-func shopWorkers() admin.Workers {
+func shopWorkers() api.Workers {
 	since := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
 	hosts := []string{"shop.example"}
-	on := func(path string) admin.Context {
-		return admin.Context{Aliases: hosts, Path: path, Status: "ENABLED", Effective: "ENABLED"}
+	on := func(path string) api.Context {
+		return api.Context{Aliases: hosts, Path: path, Status: "ENABLED", Effective: "ENABLED"}
 	}
 	held, stopped := on("/shop"), on("/shop")
-	held.Effective, held.Hold = "STOPPED", &admin.Hold{Mode: "hold", By: "ops", Reason: "update", Since: since}
+	held.Effective, held.Hold = "STOPPED", &api.Hold{Mode: "hold", By: "ops", Reason: "update", Since: since}
 	stopped.Effective, stopped.Status = "STOPPED", "STOPPED"
 	held.Obstacles, stopped.Obstacles = eligibility.Held, eligibility.Stopped
-	unreachable := func(path string) admin.Context {
+	unreachable := func(path string) api.Context {
 		c := on(path)
 		c.Obstacles = eligibility.Unreachable
 		return c
 	}
-	worker := func(name, domain, status, why string, usable bool, contexts ...admin.Context) admin.Worker {
-		return admin.Worker{Route: name, Balancer: "mycluster", Domain: domain, Type: "http", Host: "10.0.0.1", Port: 8080, Load: 50,
+	worker := func(name, domain, status, why string, usable bool, contexts ...api.Context) api.Worker {
+		return api.Worker{Route: name, Balancer: "mycluster", Domain: domain, Type: "http", Host: "10.0.0.1", Port: 8080, Load: 50,
 			Status: status, Why: why, Usable: usable, Contexts: contexts, Reachable: map[string]bool{"lb1": true, "lb2": true}}
 	}
-	return admin.Workers{
-		Workers: []admin.Worker{
+	return api.Workers{
+		Workers: []api.Worker{
 			worker("w1", "blue", "unreachable", "no replica can connect", false, unreachable("/shop"), unreachable("/shop/admin")),
 			worker("w2", "blue", "up", "takes new sessions", true, held, on("/shop/admin")),
 			worker("w10", "green", "up", "takes new sessions", true, stopped, on("/api")),
 			worker("w4", "green", "up", "takes new sessions", true, on("/api")),
 		},
-		Unavailable: []admin.Unavailable{{Context: "/shop", Hosts: hosts, Workers: []string{"w1", "w2", "w10"}}},
-		Away:        []admin.Away{{Route: "w5", Hold: admin.Hold{Mode: "drain", By: "ops", Reason: "new disk", Since: since}}},
-		Refused:     []admin.RefusedWorker{{Worker: "w6", Source: "10.0.0.6", Why: "another worker has its address", Since: since}},
+		Unavailable: []api.Unavailable{{Context: "/shop", Hosts: hosts, Workers: []string{"w1", "w2", "w10"}}},
+		Away:        []api.Away{{Route: "w5", Hold: api.Hold{Mode: "drain", By: "ops", Reason: "new disk", Since: since}}},
+		Refused:     []api.RefusedWorker{{Worker: "w6", Source: "10.0.0.6", Why: "another worker has its address", Since: since}},
 	}
 }
 
 func startShop(t *testing.T, change func(*Config)) testConsole {
 	return startConsole(t, func(c *Config) {
 		c.Workers = shopWorkers
-		c.WorkersAt = func(string) (admin.Workers, error) {
+		c.WorkersAt = func(string) (api.Workers, error) {
 			w := shopWorkers()
 			w.At, w.Notes = "2026-11-24T21:12:00Z", []string{"lb1 reached all workers then"}
 			return w, nil
 		}
-		c.Traffic = func(context.Context) admin.TrafficHistory {
-			return admin.TrafficHistory{Recent: admin.RecentTraffic{Workers: map[string]admin.RecentRate{"w4": {Rate: admin.Rate{Requests: 20, Errors: 0.4, P50: 0.004, P99: 0.038}}}},
-				Workers: map[string]admin.WorkerHour{"w4": {Requests: 1200, Errors: 7, Sessions: 30, InFlight: map[string]int64{"lb1": 2, "lb2": 1}}}}
+		c.Traffic = func(context.Context) api.TrafficHistory {
+			return api.TrafficHistory{Recent: api.RecentTraffic{Workers: map[string]api.RecentRate{"w4": {Rate: api.Rate{Requests: 20, Errors: 0.4, P50: 0.004, P99: 0.038}}}},
+				Workers: map[string]api.WorkerHour{"w4": {Requests: 1200, Errors: 7, Sessions: 30, InFlight: map[string]int64{"lb1": 2, "lb2": 1}}}}
 		}
-		c.History = func(q admin.HistoryQuery) (admin.History, error) {
-			return admin.History{Events: []admin.Happening{{At: "7", Workers: []string{q.About}, What: "registered", Who: "the worker"}}}, nil
+		c.History = func(q api.HistoryQuery) (api.History, error) {
+			return api.History{Events: []api.Happening{{At: "7", Workers: []string{q.About}, What: "registered", Who: "the worker"}}}, nil
 		}
 		if change != nil {
 			change(c)
@@ -115,9 +115,9 @@ func TestPathSearchExplainsUnavailability(t *testing.T) {
 	}
 	assertInOrder(t, fetchPageText(t, base+"/workers?q=/shop/admin/x"), "/shop/admin is deployed on 2 workers: 1 accepting new sessions", "w1", "w2")
 	closed := startShop(t, func(c *Config) {
-		c.Workers = func() admin.Workers {
+		c.Workers = func() api.Workers {
 			w := shopWorkers()
-			w.Applications = []admin.Intent{{Context: "/shop", Hold: admin.Hold{Mode: "hold", By: "ops", Reason: "new release", AllWorkers: true}}, {Context: "/api"}}
+			w.Applications = []api.Intent{{Context: "/shop", Hold: api.Hold{Mode: "hold", By: "ops", Reason: "new release", AllWorkers: true}}, {Context: "/api"}}
 			return w
 		}
 	}).URL
@@ -178,11 +178,11 @@ func TestWorkersTable(t *testing.T) {
 			t.Errorf("%s: only the present has it\n%s\n%s", now, page, past)
 		}
 	}
-	empty := startShop(t, func(c *Config) { c.Workers = func() admin.Workers { return admin.Workers{} } }).URL
+	empty := startShop(t, func(c *Config) { c.Workers = func() api.Workers { return api.Workers{} } }).URL
 	assertInOrder(t, fetchPageText(t, empty+"/workers"), "0 workers", "No workers have registered yet.")
 	lost := startShop(t, func(c *Config) {
-		c.WorkersAt = func(string) (admin.Workers, error) {
-			return admin.Workers{}, admin.InvalidRequestError{Err: errors.New("not there yet")}
+		c.WorkersAt = func(string) (api.Workers, error) {
+			return api.Workers{}, api.InvalidRequestError{Err: errors.New("not there yet")}
 		}
 	}).URL
 	if code, body := get(t, lost+"/workers?at=999"); code != 400 || !strings.Contains(body, "not there yet") {
@@ -198,7 +198,7 @@ func TestWorkerPage(t *testing.T) {
 	assertInOrder(t, fetchPageText(t, base+"/workers/w9"), "w9 is not registered")
 	assertInOrder(t, fetchPageText(t, base+"/workers/w2?at=812"), "lb1 reached all workers then", "put on hold by ops")
 	odd := startShop(t, func(c *Config) {
-		c.Workers = func() admin.Workers {
+		c.Workers = func() api.Workers {
 			w := shopWorkers()
 			w.Workers[0].Route = "a/b?c#d%20"
 			return w
@@ -241,11 +241,11 @@ func TestApplicationsPageShowsFleets(t *testing.T) {
 
 // An application that is held on all workers has a release button in its row.
 func TestHeldApplicationCanBeReleased(t *testing.T) {
-	list := admin.Workers{
-		Applications: []admin.Intent{{Context: "/api", Alias: "b.example", Hold: admin.Hold{Mode: "hold", By: "ops", AllWorkers: true}}},
-		Workers:      []admin.Worker{{Route: "app-1", Contexts: []admin.Context{{Path: "/api", Aliases: []string{"a.example", "b.example"}}, {Path: "/shop"}}}},
+	list := api.Workers{
+		Applications: []api.Intent{{Context: "/api", Alias: "b.example", Hold: api.Hold{Mode: "hold", By: "ops", AllWorkers: true}}},
+		Workers:      []api.Worker{{Route: "app-1", Contexts: []api.Context{{Path: "/api", Aliases: []string{"a.example", "b.example"}}, {Path: "/shop"}}}},
 	}
-	_, body := get(t, startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return list } }).URL+"/applications")
+	_, body := get(t, startConsole(t, func(c *Config) { c.Workers = func() api.Workers { return list } }).URL+"/applications")
 	_, matrix, _ := strings.Cut(body, `<table id="matrix"`)
 	assertContains(t, matrix, `data-act="release" data-context="/api" data-alias="b.example"`, `data-act="hold" data-context="/shop"`)
 	if strings.Contains(matrix, `data-act="hold" data-context="/api"`) {
@@ -254,14 +254,14 @@ func TestHeldApplicationCanBeReleased(t *testing.T) {
 }
 
 // identicalWorkers returns many workers that run the same applications.
-func identicalWorkers(workers, contexts int) admin.Workers {
-	list := admin.Workers{}
+func identicalWorkers(workers, contexts int) api.Workers {
+	list := api.Workers{}
 	hosts := []string{"default-host", "localhost"}
 	for i := range workers {
-		w := admin.Worker{Route: fmt.Sprintf("app-%d", i), Balancer: "mycluster", Domain: fmt.Sprintf("d%d", i%4), Type: "http", Host: "10.0.0.1", Port: 8000 + i,
+		w := api.Worker{Route: fmt.Sprintf("app-%d", i), Balancer: "mycluster", Domain: fmt.Sprintf("d%d", i%4), Type: "http", Host: "10.0.0.1", Port: 8000 + i,
 			Load: 1 + i%100, Status: "up", Why: "takes new sessions", Usable: true, Reachable: map[string]bool{"lb1": true, "lb2": true, "lb3": true}}
 		for k := range contexts {
-			w.Contexts = append(w.Contexts, admin.Context{Aliases: hosts, Path: fmt.Sprintf("/shop-%d", k), Status: "ENABLED", Effective: "ENABLED"})
+			w.Contexts = append(w.Contexts, api.Context{Aliases: hosts, Path: fmt.Sprintf("/shop-%d", k), Status: "ENABLED", Effective: "ENABLED"})
 		}
 		list.Workers = append(list.Workers, w)
 	}
@@ -271,7 +271,7 @@ func identicalWorkers(workers, contexts int) admin.Workers {
 // Pages stay small with many workers.
 func TestPagesStaySmallWithManyWorkers(t *testing.T) {
 	many := identicalWorkers(1000, 50)
-	base := startShop(t, func(c *Config) { c.Workers = func() admin.Workers { return many } }).URL
+	base := startShop(t, func(c *Config) { c.Workers = func() api.Workers { return many } }).URL
 	for _, path := range []string{"/workers", "/workers?by=context", "/workers?q=shop", "/applications", "/workers/app-1"} {
 		code, body := get(t, base+path)
 		if rows := strings.Count(body, "<tr"); code != 200 || len(body) > 150_000 || rows > 110 {
@@ -285,7 +285,7 @@ func TestPagesStaySmallWithManyWorkers(t *testing.T) {
 // open page.
 func BenchmarkPages(b *testing.B) {
 	many := identicalWorkers(1000, 50)
-	c := New(Config{Status: sampleStatus, HeadlineParts: emptyHeadline, Counters: noCounters, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }})
+	c := New(Config{Status: sampleStatus, HeadlineParts: emptyHeadline, Counters: noCounters, Workers: func() api.Workers { return many }, Traffic: func(context.Context) api.TrafficHistory { return api.TrafficHistory{} }})
 	for _, path := range []string{"/workers", "/workers?q=/shop-7", "/workers?q=shop", "/workers?by=context", "/applications"} {
 		b.Run(path, func(b *testing.B) {
 			pages := c.Pages()
@@ -304,16 +304,16 @@ func BenchmarkPages(b *testing.B) {
 // All text from workers, operators and the query is escaped.
 func TestWorkerPagesEscapeAllText(t *testing.T) {
 	const evil = `"><script>alert(1)</script>'/..`
-	hold := &admin.Hold{Mode: "hold", By: evil, Reason: evil}
+	hold := &api.Hold{Mode: "hold", By: evil, Reason: evil}
 	base := startShop(t, func(c *Config) {
-		c.Workers = func() admin.Workers {
-			return admin.Workers{
-				Workers: []admin.Worker{{Route: evil, Balancer: evil, Domain: evil, Type: evil, Host: evil, Source: evil, Status: evil, Why: evil, Hold: hold,
-					Reachable: map[string]bool{evil: true, "lb2": false}, Missing: []admin.Missing{{Names: []string{evil}, Limit: evil}},
-					Contexts: []admin.Context{{Path: "/" + evil, Aliases: []string{evil}, Status: evil, Effective: evil, Hold: hold}}}},
-				Away:         []admin.Away{{Route: evil + "2", Context: evil, Hold: *hold}},
-				Refused:      []admin.RefusedWorker{{Source: evil, Why: evil}},
-				Applications: []admin.Intent{{Context: "/" + evil, Alias: evil, Hold: *hold}},
+		c.Workers = func() api.Workers {
+			return api.Workers{
+				Workers: []api.Worker{{Route: evil, Balancer: evil, Domain: evil, Type: evil, Host: evil, Source: evil, Status: evil, Why: evil, Hold: hold,
+					Reachable: map[string]bool{evil: true, "lb2": false}, Missing: []api.Missing{{Names: []string{evil}, Limit: evil}},
+					Contexts: []api.Context{{Path: "/" + evil, Aliases: []string{evil}, Status: evil, Effective: evil, Hold: hold}}}},
+				Away:         []api.Away{{Route: evil + "2", Context: evil, Hold: *hold}},
+				Refused:      []api.RefusedWorker{{Source: evil, Why: evil}},
+				Applications: []api.Intent{{Context: "/" + evil, Alias: evil, Hold: *hold}},
 			}
 		}
 	}).URL

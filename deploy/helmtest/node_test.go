@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
 )
@@ -41,14 +41,14 @@ func run(t *testing.T, format string, args ...any) string {
 }
 
 // upgrade changes values and waits until the cluster is healthy with the given number of replicas.
-func upgrade(t *testing.T, values string, replicas int) admin.Status {
+func upgrade(t *testing.T, values string, replicas int) api.Status {
 	t.Helper()
 	run(t, "helm upgrade quorate ../helm --reuse-values --set %s", values)
 	return awaitHealthy(t, replicas)
 }
 
 // awaitHealthy waits for the rollout and for a healthy cluster. The flags are those of `quorate status`.
-func awaitHealthy(t *testing.T, replicas int, flags ...string) (s admin.Status) {
+func awaitHealthy(t *testing.T, replicas int, flags ...string) (s api.Status) {
 	t.Helper()
 	run(t, "kubectl rollout status statefulset/quorate --timeout 3m")
 	e2ekit.WaitFor(t, 2*e2ekit.Timeout, "a healthy cluster", func() error {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -26,7 +26,7 @@ const (
 
 // A Replay is the output of `quorate replay log` after a run.
 type Replay struct {
-	Events []admin.Event // of all replicas, oldest first
+	Events []api.Event // of all replicas, oldest first
 }
 
 // loadReplay returns nil if the run has not saved the output.
@@ -41,7 +41,7 @@ func loadReplay(dir string) (*Replay, error) {
 	defer file.Close()
 	r := new(Replay)
 	for lines := json.NewDecoder(file); lines.More(); {
-		var e admin.Event
+		var e api.Event
 		if err := lines.Decode(&e); err != nil {
 			return nil, fmt.Errorf("%s: %w", file.Name(), err)
 		}
@@ -65,7 +65,7 @@ func (r *Replay) outages(end time.Time) map[vantage][]replayedOutage {
 		vantage
 		alias string
 	}
-	all, open := map[vantage][]replayedOutage{}, map[condition]admin.Event{}
+	all, open := map[vantage][]replayedOutage{}, map[condition]api.Event{}
 	finish := func(c condition, t time.Time) {
 		if begin, isOpen := open[c]; isOpen {
 			all[c.vantage] = append(all[c.vantage], replayedOutage{span{begin.Time, t}, begin.Flapping})

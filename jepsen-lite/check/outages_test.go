@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -25,12 +25,12 @@ func TestReplayMustShowTheOutagesThatClientsSaw(t *testing.T) {
 			}
 		}
 	}
-	event := func(second int, replica, op string) admin.Event {
-		return admin.Event{Time: start.Add(time.Duration(second) * time.Second), Replica: replica, Op: op, Context: "/shop"}
+	event := func(second int, replica, op string) api.Event {
+		return api.Event{Time: start.Add(time.Duration(second) * time.Second), Replica: replica, Op: op, Context: "/shop"}
 	}
-	down := func(second int) admin.Event { return event(second, "lb1", "UNAVAILABLE") }
-	up := func(second int) admin.Event { return event(second, "lb1", "AVAILABLE") }
-	shows := func(events ...admin.Event) func(*Run) { return func(r *Run) { r.Replay = &Replay{events} } }
+	down := func(second int) api.Event { return event(second, "lb1", "UNAVAILABLE") }
+	up := func(second int) api.Event { return event(second, "lb1", "AVAILABLE") }
+	shows := func(events ...api.Event) func(*Run) { return func(r *Run) { r.Replay = &Replay{events} } }
 	flapping := down(62)
 	flapping.Flapping = true
 	outage := clients("503 no worker", "")

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
@@ -46,8 +46,8 @@ func (w *worker) describeBelief() string {
 }
 
 // describeStored describes the named worker in a replica's list of workers.
-func describeStored(list []admin.Worker, name string) string {
-	i := slices.IndexFunc(list, func(w admin.Worker) bool { return w.Route == name })
+func describeStored(list []api.Worker, name string) string {
+	i := slices.IndexFunc(list, func(w api.Worker) bool { return w.Route == name })
 	if i < 0 {
 		return sites.Unregistered
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
@@ -22,11 +22,11 @@ func (l *localRunner) changeAlias(ctx context.Context) (who string, err error) {
 	if err := l.awaitCaughtUp(ctx); err != nil {
 		return forum.host, err
 	}
-	settings, _, err := admin.GetSettings.Call(ctx, l.cluster.Running()[0], admin.AtRequest{})
+	settings, _, err := api.GetSettings.Call(ctx, l.cluster.Running()[0], api.AtRequest{})
 	if err != nil {
 		return forum.host, err
 	}
-	requiresAlias := slices.ContainsFunc(settings.Keys, func(k admin.SharedKey) bool { return strings.HasSuffix(k.Key, "use_alias") && k.Value == "true" })
+	requiresAlias := slices.ContainsFunc(settings.Keys, func(k api.SharedKey) bool { return strings.HasSuffix(k.Key, "use_alias") && k.Value == "true" })
 	requiresAlias = requiresAlias || l.features.Has(feature.DeclaredSites)
 	names, workers := []string{forum.oldWorker, forum.newWorker}, make([]*worker, 2)
 	defer func() {
@@ -40,7 +40,7 @@ func (l *localRunner) changeAlias(ctx context.Context) (who string, err error) {
 	}
 	aliases := []string{forum.host, forum.host, "default-host", "default-host"}
 	lastStep := len(aliases) - 1
-	forget := order{"forget " + forum.host, admin.ForgetHosts.Request(admin.ForgetHostsRequest{Hosts: []string{forum.host}})}
+	forget := order{"forget " + forum.host, api.ForgetHosts.Request(api.ForgetHostsRequest{Hosts: []string{forum.host}})}
 	for step, alias := range aliases {
 		i := step % 2
 		workers[i], err = l.restartDrained(ctx, workers[i], alias)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
@@ -43,8 +43,8 @@ func requireShell() error {
 }
 
 // rolloutOrder returns the order for an action on the rollout of feature.Shop.
-func rolloutOrder(action string, e endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult]) order {
-	return order{action + " " + feature.Shop, e.Request(admin.RolloutActionRequest{Context: feature.Shop, Balancer: feature.DefaultBalancer})}
+func rolloutOrder(action string, e endpoint.Endpoint[api.RolloutActionRequest, api.RolloutResult]) order {
+	return order{action + " " + feature.Shop, e.Request(api.RolloutActionRequest{Context: feature.Shop, Balancer: feature.DefaultBalancer})}
 }
 
 func (l *localRunner) rollOutAndBack(ctx context.Context) (string, error) {
@@ -61,20 +61,20 @@ func (l *localRunner) rollOutBadVersion(ctx context.Context) (string, error) {
 // rollOut runs a rollout to w until it reaches a state, rolls it back, and returns w to service. If that
 // state is rolled_back, w fails its requests. The operator must be paused.
 func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error {
-	start := admin.RolloutRequest{Context: feature.Shop, Balancer: feature.DefaultBalancer, ToWorkers: []string{w.Name}}
-	if err := l.insist(ctx, l.rng, order{"start " + feature.Shop, admin.StartRollout.Request(start)}); err != nil {
+	start := api.RolloutRequest{Context: feature.Shop, Balancer: feature.DefaultBalancer, ToWorkers: []string{w.Name}}
+	if err := l.insist(ctx, l.rng, order{"start " + feature.Shop, api.StartRollout.Request(start)}); err != nil {
 		return err
 	}
 	if want == "rolled_back" {
 		w.version.Store(failingVersion)
 	}
-	last := admin.Rollout{Step: -1}
+	last := api.Rollout{Step: -1}
 	err := localcluster.Wait(ctx, "the end of the rollout", func() error {
 		r := l.replicas[l.rng.IntN(len(l.replicas))]
 		u := localcluster.NewUser(r.Traffic) // some runs have no clients
 		u.Send(http.MethodGet, "GET /shop/plain HTTP/1.1\r\nHost: "+feature.Host+"\r\n\r\n")
 		u.HangUp()
-		list, _, err := admin.ListRollouts.Call(ctx, r, endpoint.None{})
+		list, _, err := api.ListRollouts.Call(ctx, r, endpoint.None{})
 		if err != nil || len(list.Rollouts) == 0 {
 			return cmp.Or(err, errors.New("there is no rollout"))
 		}
@@ -92,11 +92,11 @@ func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error
 	if err == nil && last.State != want {
 		err = fmt.Errorf("the rollout is %s instead of %s: %s", last.State, want, last.Reason)
 	}
-	if err = errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("rollback", admin.RollBackRollout))); err == nil && want != "rolled_back" {
+	if err = errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("rollback", api.RollBackRollout))); err == nil && want != "rolled_back" {
 		_, err = l.killLeader(ctx)
 	}
 	l.inspect(ctx, w)
-	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", admin.FinishRollout)), l.endLiveVersions(ctx))
+	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", api.FinishRollout)), l.endLiveVersions(ctx))
 }
 
 // endLiveVersions lets all workers get new sessions again.
@@ -104,15 +104,15 @@ func (l *localRunner) endLiveVersions(ctx context.Context) error {
 	if err := l.awaitCaughtUp(ctx); err != nil {
 		return err
 	}
-	list, _, err := admin.ListRollouts.Call(ctx, l.cluster.Running()[0], endpoint.None{})
+	list, _, err := api.ListRollouts.Call(ctx, l.cluster.Running()[0], endpoint.None{})
 	for _, v := range list.LiveVersions {
-		err = errors.Join(err, l.insist(ctx, l.rng, setLiveOrder(admin.LiveVersionRequest{Context: v.Application, Balancer: v.Balancer, All: true})))
+		err = errors.Join(err, l.insist(ctx, l.rng, setLiveOrder(api.LiveVersionRequest{Context: v.Application, Balancer: v.Balancer, All: true})))
 	}
 	return err
 }
 
-func setLiveOrder(q admin.LiveVersionRequest) order {
-	return order{"set-live " + q.Context, admin.SetLiveVersion.Request(q)}
+func setLiveOrder(q api.LiveVersionRequest) order {
+	return order{"set-live " + q.Context, api.SetLiveVersion.Request(q)}
 }
 
 func (l *localRunner) rollWorkers(ctx context.Context) (string, error) {

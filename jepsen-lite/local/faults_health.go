@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -130,7 +130,7 @@ func (l *localRunner) failPages(ctx context.Context) (string, error) {
 		if err != nil {
 			return err
 		}
-		hasWeights := slices.ContainsFunc(list, func(k admin.Worker) bool { return k.Weight != nil })
+		hasWeights := slices.ContainsFunc(list, func(k api.Worker) bool { return k.Weight != nil })
 		hasSubstitute := w.zone() == "" && !hasWeights
 		w.version.Store(failingVersion)
 		return localcluster.Wait(ctx, "new sessions to avoid "+w.Name, func() error {

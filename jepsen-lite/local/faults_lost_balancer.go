@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -28,8 +28,8 @@ func (l *localRunner) loseBalancer(ctx context.Context) (who string, err error) 
 		return stray.Name, err
 	}
 	for _, isServed := range []bool{false, true, false} {
-		settings := admin.SettingsRequest{Configuration: fmt.Appendf(nil, "shared: {serve_without_site: %t}", isServed), Force: true}
-		err := l.insist(ctx, l.rng, order{"apply settings", admin.ChangeSettings.Request(settings)})
+		settings := api.SettingsRequest{Configuration: fmt.Appendf(nil, "shared: {serve_without_site: %t}", isServed), Force: true}
+		err := l.insist(ctx, l.rng, order{"apply settings", api.ChangeSettings.Request(settings)})
 		if err == nil && l.rng.IntN(3) == 0 {
 			_, err = l.killLeader(ctx)
 		}
@@ -64,7 +64,7 @@ func (l *localRunner) awaitLeftOutProblem(ctx context.Context, want bool) error 
 			if err != nil {
 				return err
 			}
-			if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.WorkerWithoutSite }) != want {
+			if slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Code == problem.WorkerWithoutSite }) != want {
 				return fmt.Errorf("%s has the problems %q", r.Name, localcluster.Problems(s.Problems))
 			}
 		}

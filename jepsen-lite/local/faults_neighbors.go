@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
@@ -38,16 +38,16 @@ var (
 func (e environment) worker(domain string) string { return e.name + "-" + domain }
 
 func (e environment) start(domain string) order {
-	q := admin.RolloutRequest{Context: billingApp, Balancer: e.balancer, To: domain, ReuseWorkers: true,
-		RolloutPlan: admin.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}}
-	return order{"start " + billingApp + " in " + e.name, admin.StartRollout.Request(q)}
+	q := api.RolloutRequest{Context: billingApp, Balancer: e.balancer, To: domain, ReuseWorkers: true,
+		RolloutPlan: api.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}}
+	return order{"start " + billingApp + " in " + e.name, api.StartRollout.Request(q)}
 }
 
-func (e environment) rollBack() order { return e.action("rollback", admin.RollBackRollout) }
-func (e environment) finish() order   { return e.action("finish", admin.FinishRollout) }
+func (e environment) rollBack() order { return e.action("rollback", api.RollBackRollout) }
+func (e environment) finish() order   { return e.action("finish", api.FinishRollout) }
 
-func (e environment) action(verb string, to endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult]) order {
-	return order{verb + " " + billingApp + " in " + e.name, to.Request(admin.RolloutActionRequest{Context: billingApp, Balancer: e.balancer})}
+func (e environment) action(verb string, to endpoint.Endpoint[api.RolloutActionRequest, api.RolloutResult]) order {
+	return order{verb + " " + billingApp + " in " + e.name, to.Request(api.RolloutActionRequest{Context: billingApp, Balancer: e.balancer})}
 }
 
 // companyWorkers returns the workers of the site. The home page is not at "/", where it would also receive
@@ -123,7 +123,7 @@ func (l *localRunner) deployBesideNeighbors(ctx context.Context) (who string, er
 // abortCompanyRollouts tries to end the site's rollouts, so that later faults do not find them.
 func (l *localRunner) abortCompanyRollouts(ctx context.Context) {
 	for _, e := range []environment{production, staging} {
-		l.sendOrder(ctx, l.rng, e.action("abort", admin.RollBackRollout))
+		l.sendOrder(ctx, l.rng, e.action("abort", api.RollBackRollout))
 		l.sendOrder(ctx, l.rng, e.finish())
 	}
 }

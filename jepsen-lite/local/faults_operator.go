@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -76,7 +76,7 @@ func (l *localRunner) backUp(ctx context.Context) (restore func() error, err err
 	l.record.Add(o)
 	return func() error {
 		l.operator.settings = settings
-		return l.insist(ctx, l.rng, order{"restore", admin.RestoreBackup.Request(admin.RestoreRequest{Backup: backup})})
+		return l.insist(ctx, l.rng, order{"restore", api.RestoreBackup.Request(api.RestoreRequest{Backup: backup})})
 	}, nil
 }
 
@@ -169,7 +169,7 @@ func (l *localRunner) forgetAndRestoreOutage(ctx context.Context, w *worker) err
 	if err != nil {
 		return err
 	}
-	if !l.sendOrder(ctx, l.rng, order{"forget " + w.spec.App, admin.ForgetOutage.Request(admin.ForgetOutageRequest{Context: w.spec.App})}) {
+	if !l.sendOrder(ctx, l.rng, order{"forget " + w.spec.App, api.ForgetOutage.Request(api.ForgetOutageRequest{Context: w.spec.App})}) {
 		return errors.New("forgetting the outage was not acknowledged")
 	}
 	if err := restore(); err != nil {

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -274,7 +274,7 @@ func afterRestart(ctx context.Context, r *localcluster.Replica, fault func(oldPI
 
 func hasOldProcess(ctx context.Context, r *localcluster.Replica, pid int) (bool, error) {
 	s, err := r.Status(ctx)
-	return err == nil && slices.ContainsFunc(s.Replica.OldProcesses, func(p admin.OldProcess) bool { return p.PID == pid }), err
+	return err == nil && slices.ContainsFunc(s.Replica.OldProcesses, func(p api.OldProcess) bool { return p.PID == pid }), err
 }
 
 func (l *localRunner) stopAfterRestart(ctx context.Context) (string, error) {

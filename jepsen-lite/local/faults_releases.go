@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -67,7 +67,7 @@ func (s newsSite) deploy(ctx context.Context, v version, names ...string) error 
 	return nil
 }
 
-var finishNewsRollout = order{"finish " + newsApp, admin.FinishRollout.Request(admin.RolloutActionRequest{Context: newsApp})}
+var finishNewsRollout = order{"finish " + newsApp, api.FinishRollout.Request(api.RolloutActionRequest{Context: newsApp})}
 
 // rollBadVersion runs a roll that must stop at its first worker.
 func (l *localRunner) rollBadVersion(ctx context.Context) (string, error) {
@@ -165,8 +165,8 @@ func (l *localRunner) releaseTwice(ctx context.Context) (string, error) {
 	const blue1, blue2, green1 = "news-blue1", "news-blue2", "news-green1"
 	return newsApp, l.withNewsSite(ctx, []string{blue1, green1}, func(s newsSite) error {
 		startOrder := func(domain string) order {
-			return order{"start " + newsApp, admin.StartRollout.Request(admin.RolloutRequest{Context: newsApp, To: domain, SkipJudgement: s.rng.IntN(2) == 0,
-				RolloutPlan: admin.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})}
+			return order{"start " + newsApp, api.StartRollout.Request(api.RolloutRequest{Context: newsApp, To: domain, SkipJudgement: s.rng.IntN(2) == 0,
+				RolloutPlan: api.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})}
 		}
 		start := func(domain string) error {
 			return errors.Join(s.insist(ctx, s.rng, startOrder(domain)), s.awaitFirstSteps(ctx))
@@ -191,7 +191,7 @@ func (l *localRunner) releaseTwice(ctx context.Context) (string, error) {
 			{func() error { return errors.Join(s.deploy(ctx, goodVersion, blue1, blue2), start("blue")) }, blue1 + " " + blue2},
 			{finish, blue1 + " " + blue2},
 			{func() error {
-				return s.restoreAfter(ctx, setLiveOrder(admin.LiveVersionRequest{Context: newsApp, To: "green"}))
+				return s.restoreAfter(ctx, setLiveOrder(api.LiveVersionRequest{Context: newsApp, To: "green"}))
 			}, green1},
 		} {
 			err := step.do()
@@ -211,11 +211,11 @@ func (l *localRunner) releaseTwice(ctx context.Context) (string, error) {
 
 // abortRollout ends the site's rollout, if there is one, so that later faults do not find it.
 func (s newsSite) abortRollout(ctx context.Context) error {
-	list, _, err := admin.ListRollouts.Call(ctx, s.replicas[0], endpoint.None{})
+	list, _, err := api.ListRollouts.Call(ctx, s.replicas[0], endpoint.None{})
 	if err != nil || len(list.Rollouts) == 0 {
 		return err
 	}
-	s.sendOrder(ctx, s.rng, order{"abort " + newsApp, admin.RollBackRollout.Request(admin.RolloutActionRequest{Context: newsApp})})
+	s.sendOrder(ctx, s.rng, order{"abort " + newsApp, api.RollBackRollout.Request(api.RolloutActionRequest{Context: newsApp})})
 	return s.insist(ctx, s.rng, finishNewsRollout)
 }
 

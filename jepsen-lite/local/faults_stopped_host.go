@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
@@ -41,7 +41,7 @@ func (l *localRunner) forgetAndRestoreHost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	forget := order{"forget " + stoppedSite.Host, admin.ForgetHosts.Request(admin.ForgetHostsRequest{Hosts: []string{stoppedSite.Host}})}
+	forget := order{"forget " + stoppedSite.Host, api.ForgetHosts.Request(api.ForgetHostsRequest{Hosts: []string{stoppedSite.Host}})}
 	if !l.sendOrder(ctx, l.rng, forget) {
 		return errors.New("forgetting the host name was not acknowledged")
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -111,7 +111,7 @@ func (l *localRunner) checkSeenDead(ctx context.Context, workers []*worker) erro
 			return err
 		}
 		for _, w := range workers {
-			isSeenDead := slices.ContainsFunc(list, func(listed admin.Worker) bool {
+			isSeenDead := slices.ContainsFunc(list, func(listed api.Worker) bool {
 				reachable, known := listed.Reachable[r.Name]
 				return listed.Route == w.Name && known && !reachable
 			})

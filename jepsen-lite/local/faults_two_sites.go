@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -37,19 +37,19 @@ func (l *localRunner) rollOutTwoSites(ctx context.Context) (who string, err erro
 		return good.host, err
 	}
 	start := func(p portal) order {
-		return order{"start " + p.String(), admin.StartRollout.Request(admin.RolloutRequest{Context: p.String(), ToWorkers: []string{p.newWorker},
-			RolloutPlan: admin.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})}
+		return order{"start " + p.String(), api.StartRollout.Request(api.RolloutRequest{Context: p.String(), ToWorkers: []string{p.newWorker},
+			RolloutPlan: api.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})}
 	}
-	action := func(p portal) admin.RolloutActionRequest { return admin.RolloutActionRequest{Context: p.String()} }
+	action := func(p portal) api.RolloutActionRequest { return api.RolloutActionRequest{Context: p.String()} }
 	for _, step := range []struct {
 		order
 		wantGood, wantBad string // the worker that must get new sessions afterwards; empty for either of the portal's
 	}{
 		{start(good), good.newWorker, ""},
 		{start(bad), good.newWorker, bad.newWorker},
-		{order{"rollback " + bad.String(), admin.RollBackRollout.Request(action(bad))}, good.newWorker, bad.oldWorker},
-		{order{"finish " + bad.String(), admin.FinishRollout.Request(action(bad))}, good.newWorker, bad.oldWorker},
-		{order{"finish " + good.String(), admin.FinishRollout.Request(action(good))}, good.newWorker, bad.oldWorker},
+		{order{"rollback " + bad.String(), api.RollBackRollout.Request(action(bad))}, good.newWorker, bad.oldWorker},
+		{order{"finish " + bad.String(), api.FinishRollout.Request(action(bad))}, good.newWorker, bad.oldWorker},
+		{order{"finish " + good.String(), api.FinishRollout.Request(action(good))}, good.newWorker, bad.oldWorker},
 	} {
 		if err := l.insist(ctx, l.rng, step.order); err != nil {
 			return good.host, err
@@ -75,11 +75,11 @@ func (l *localRunner) awaitFirstSteps(ctx context.Context) error {
 	}
 	return localcluster.Wait(ctx, "the first step of each rollout", func() error {
 		for _, r := range l.cluster.Running() {
-			list, _, err := admin.ListRollouts.Call(ctx, r, endpoint.None{})
+			list, _, err := api.ListRollouts.Call(ctx, r, endpoint.None{})
 			if err != nil {
 				return err
 			}
-			if slices.ContainsFunc(list.Rollouts, func(x admin.Rollout) bool { return x.Step == 0 }) {
+			if slices.ContainsFunc(list.Rollouts, func(x api.Rollout) bool { return x.Step == 0 }) {
 				return errors.New(r.Name + " has a rollout before its first step")
 			}
 		}

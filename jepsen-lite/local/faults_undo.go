@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -28,7 +28,7 @@ func (l *localRunner) changeAndUndo(ctx context.Context) (string, error) {
 	if err := l.setToken(ctx, r, name, true); err != nil {
 		return who, err
 	}
-	before, _, err := admin.GetSettings.Call(ctx, r, admin.AtRequest{})
+	before, _, err := api.GetSettings.Call(ctx, r, api.AtRequest{})
 	if err != nil {
 		return who, err
 	}
@@ -43,15 +43,15 @@ func (l *localRunner) changeAndUndo(ctx context.Context) (string, error) {
 	if err := l.setToken(ctx, r, name, false); err != nil {
 		return who, err
 	}
-	revert := order{"revert", admin.ChangeSettings.Request(admin.SettingsRequest{RevertTo: &index})}
+	revert := order{"revert", api.ChangeSettings.Request(api.SettingsRequest{RevertTo: &index})}
 	if err := localcluster.Wait(ctx, "the revert", func() error { return l.sendOrderTo(ctx, r, revert) }); err != nil {
 		return who, err
 	}
-	after, _, err := admin.GetSettings.Call(ctx, r, admin.AtRequest{})
+	after, _, err := api.GetSettings.Call(ctx, r, api.AtRequest{})
 	if err != nil {
 		return who, err
 	}
-	if !slices.EqualFunc(before.Keys, after.Keys, func(a, b admin.SharedKey) bool { return a.Value == b.Value }) {
+	if !slices.EqualFunc(before.Keys, after.Keys, func(a, b api.SharedKey) bool { return a.Value == b.Value }) {
 		return who, errors.New("the revert has not restored the settings")
 	}
 	if err := restore(); err != nil {
@@ -71,7 +71,7 @@ func (l *localRunner) raceSettingsChanges(ctx context.Context, ifIndex string) e
 	for i := range results {
 		via := l.replicas[i%len(l.replicas)]
 		text := fmt.Appendf(nil, `{"shared": {"limits": {"workers": %d}}}`, 2000+i) // no run has that many workers
-		change := order{"pipeline", admin.ChangeSettings.Request(admin.SettingsRequest{IfIndex: &ifIndex, Configuration: text})}
+		change := order{"pipeline", api.ChangeSettings.Request(api.SettingsRequest{IfIndex: &ifIndex, Configuration: text})}
 		both.Go(func() { results[i] = l.sendOrderTo(ctx, via, change) })
 	}
 	_, err := l.killLeader(ctx)
@@ -88,9 +88,9 @@ const tokenBalancer = "team"
 // setToken adds or revokes a token. It repeats the request until it has had its effect, because the
 // response can be lost.
 func (l *localRunner) setToken(ctx context.Context, r *localcluster.Replica, name string, exists bool) error {
-	request := admin.RevokeToken.Request(admin.RevokeTokenRequest{Name: name})
+	request := api.RevokeToken.Request(api.RevokeTokenRequest{Name: name})
 	if exists {
-		request = admin.AddToken.Request(admin.AddTokenRequest{Name: name, Role: "deploy", Balancer: tokenBalancer})
+		request = api.AddToken.Request(api.AddTokenRequest{Name: name, Role: "deploy", Balancer: tokenBalancer})
 	}
 	return localcluster.Wait(ctx, "a change of "+name, func() error {
 		notSent := l.sendOrderTo(ctx, r, order{"token " + name, request})
@@ -103,6 +103,6 @@ func (l *localRunner) setToken(ctx context.Context, r *localcluster.Replica, nam
 }
 
 func hasToken(ctx context.Context, r *localcluster.Replica, name string) (bool, error) {
-	list, _, err := admin.ListTokens.Call(ctx, r, endpoint.None{})
-	return slices.ContainsFunc(list.Tokens, func(t admin.TokenInfo) bool { return t.Name == name && t.Balancer == tokenBalancer }), err
+	list, _, err := api.ListTokens.Call(ctx, r, endpoint.None{})
+	return slices.ContainsFunc(list.Tokens, func(t api.TokenInfo) bool { return t.Name == name && t.Balancer == tokenBalancer }), err
 }

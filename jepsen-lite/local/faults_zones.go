@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -59,7 +59,7 @@ func (l *localRunner) observeSpread(ctx context.Context, layout feature.Layout) 
 				return nil, err
 			}
 			for i := range layout {
-				if slices.ContainsFunc(s.Replicas, func(m admin.Replica) bool { return m.Voter && m.Name == fmt.Sprint("lb", i+1) }) {
+				if slices.ContainsFunc(s.Replicas, func(m api.Replica) bool { return m.Voter && m.Name == fmt.Sprint("lb", i+1) }) {
 					zones = append(zones, layout[i])
 				}
 			}
@@ -90,7 +90,7 @@ func (l *localRunner) killZone(ctx context.Context, layout feature.Layout, zone 
 	o.Saw = strings.Join(predictions, " ")
 	err = l.restartAround(ctx, (*localcluster.Replica).Kill, func() error {
 		patience := LeaderWithin // enough to catch a quorum that was predicted to be lost
-		if o.Saw == zone+":"+admin.QuorumKept {
+		if o.Saw == zone+":"+api.QuorumKept {
 			patience = stepTimeout
 		}
 		o.Want, o.Ended = zone+":"+l.probeQuorum(ctx, survivor, patience), time.Now()
@@ -110,7 +110,7 @@ func (l *localRunner) awaitLayout(ctx context.Context, r *localcluster.Replica, 
 			return err
 		}
 		for i, other := range l.replicas {
-			if !slices.ContainsFunc(s.Replicas, func(m admin.Replica) bool { return m.Name == other.Name && m.Reachable && m.Zone == layout[i] }) {
+			if !slices.ContainsFunc(s.Replicas, func(m api.Replica) bool { return m.Name == other.Name && m.Reachable && m.Zone == layout[i] }) {
 				return fmt.Errorf("%s is not reachable in %s", other.Name, layout[i])
 			}
 		}
@@ -123,11 +123,11 @@ func (l *localRunner) awaitLayout(ctx context.Context, r *localcluster.Replica, 
 func (l *localRunner) probeQuorum(ctx context.Context, r *localcluster.Replica, patience time.Duration) string {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	change := order{"weight zoned1 100%", admin.SetWorkerWeight.Request(admin.WeightRequest{Route: "zoned1", Percent: new(100)})}
+	change := order{"weight zoned1 100%", api.SetWorkerWeight.Request(api.WeightRequest{Route: "zoned1", Percent: new(100)})}
 	for l.sendOrderTo(ctx, r, change) != nil {
 		if syncutil.Sleep(ctx, 100*time.Millisecond) != nil {
-			return admin.QuorumLost
+			return api.QuorumLost
 		}
 	}
-	return admin.QuorumKept
+	return api.QuorumKept
 }

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -138,7 +138,7 @@ func (w witness) Request(ctx context.Context, p workload.Probe) (string, error) 
 func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response) string {
 	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond) // a partition must not delay the next fault
 	defer cancel()
-	res, _, err := admin.SearchRequests.Call(ctx, w.replica, admin.RequestSearch{ID: id})
+	res, _, err := api.SearchRequests.Call(ctx, w.replica, api.RequestSearch{ID: id})
 	if err != nil || len(res.Requests) == 0 {
 		return "" // the replica has not completed the request yet
 	}
@@ -149,8 +149,8 @@ func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response
 }
 
 func (w witness) FullWorkers(ctx context.Context) (names []string) {
-	q := admin.RequestSearch{InFlight: true, Limit: requestlog.MaxLimit, Replica: w.replica.Name}
-	res, _, _ := admin.SearchRequests.Call(ctx, w.replica, q) // a failure excuses no worker
+	q := api.RequestSearch{InFlight: true, Limit: requestlog.MaxLimit, Replica: w.replica.Name}
+	res, _, _ := api.SearchRequests.Call(ctx, w.replica, q) // a failure excuses no worker
 	for _, r := range res.Requests {
 		if r.Waiting == "queued" {
 			names = append(names, r.Worker)
@@ -161,11 +161,11 @@ func (w witness) FullWorkers(ctx context.Context) (names []string) {
 
 func (w witness) Why(ctx context.Context, p workload.Probe) (string, error) {
 	_, port, _ := strings.Cut(w.replica.Traffic, ":")
-	q := admin.WhyRequest{URL: "http://" + p.Host + ":" + port + p.Path}
+	q := api.WhyRequest{URL: "http://" + p.Host + ":" + port + p.Path}
 	if p.Cookie != "" {
 		q.Cookies = strings.Split(p.Cookie, "; ")
 	}
-	why, _, err := admin.ExplainRouting.Call(ctx, w.replica, q)
+	why, _, err := api.ExplainRouting.Call(ctx, w.replica, q)
 	if err != nil {
 		return "", err
 	}
@@ -181,8 +181,8 @@ func (w witness) ReportsUnavailable(ctx context.Context, app string) (bool, erro
 }
 
 // isReportedUnavailable reports whether a status has the problem no_usable_worker for an application.
-func isReportedUnavailable(problems []admin.Problem, sums *admin.WorkerSums, app string) bool {
-	return slices.ContainsFunc(problems, func(p admin.Problem) bool {
-		return p.Code == problem.NoUsableWorker && slices.ContainsFunc(sums.Unavailable, func(u admin.Unavailable) bool { return u.Context == app })
+func isReportedUnavailable(problems []api.Problem, sums *api.WorkerSums, app string) bool {
+	return slices.ContainsFunc(problems, func(p api.Problem) bool {
+		return p.Code == problem.NoUsableWorker && slices.ContainsFunc(sums.Unavailable, func(u api.Unavailable) bool { return u.Context == app })
 	})
 }

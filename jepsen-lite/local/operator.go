@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -90,7 +90,7 @@ func (l *localRunner) pauseOperator(ctx context.Context) (resume func()) {
 	orders := l.operator.repeat
 	l.operator.repeat = nil
 	for _, o := range orders {
-		if o.request.Name == admin.ChangeSettings.Name {
+		if o.request.Name == api.ChangeSettings.Name {
 			o = settingsOrder(l.operator.settings)
 		}
 		l.insist(ctx, rand.New(rand.NewPCG(l.Seed, 2002)), o)
@@ -146,7 +146,7 @@ func (l *localRunner) changeWeight(ctx context.Context, rng *rand.Rand) {
 	}
 	route, percent := w.Name, []int{50, 100, 200}[rng.IntN(3)]
 	l.sendOrder(ctx, rng, order{fmt.Sprintf("weight %s %d%%", route, percent),
-		admin.SetWorkerWeight.Request(admin.WeightRequest{Route: route, Percent: &percent})})
+		api.SetWorkerWeight.Request(api.WeightRequest{Route: route, Percent: &percent})})
 }
 
 func (l *localRunner) reloadUnchanged(ctx context.Context, rng *rand.Rand) {
@@ -159,21 +159,21 @@ type order struct {
 	request endpoint.Request
 }
 
-var reloadOrder = order{"reload", admin.ReloadConfiguration.Request(endpoint.None{})}
+var reloadOrder = order{"reload", api.ReloadConfiguration.Request(endpoint.None{})}
 
 // settingsOrder forces settings with declared sites, because a variant can move a host name from one
 // site to another.
 func settingsOrder(s *feature.Settings) order {
-	return order{"apply settings", admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: []byte(s.YAML()), Force: s.HasSites})}
+	return order{"apply settings", api.ChangeSettings.Request(api.SettingsRequest{Configuration: []byte(s.YAML()), Force: s.HasSites})}
 }
 
-var intentEndpoints = map[string]endpoint.Endpoint[admin.WorkerIntentRequest, admin.Drain]{
-	"drain": admin.DrainWorker, "hold": admin.HoldWorker, "release": admin.ReleaseWorker,
+var intentEndpoints = map[string]endpoint.Endpoint[api.WorkerIntentRequest, api.Drain]{
+	"drain": api.DrainWorker, "hold": api.HoldWorker, "release": api.ReleaseWorker,
 }
 
 // intentOrder returns the order to drain, hold or release a worker, or one of its applications.
 func intentOrder(intent, route, app string) order {
-	q := admin.WorkerIntentRequest{Route: route, IntentRequest: admin.IntentRequest{Context: app, Reason: "jepsen-lite"}}
+	q := api.WorkerIntentRequest{Route: route, IntentRequest: api.IntentRequest{Context: app, Reason: "jepsen-lite"}}
 	if intent == "drain" && app == "" {
 		q.Idle = 90
 	}
@@ -181,7 +181,7 @@ func intentOrder(intent, route, app string) order {
 }
 
 func removeOrder(route string) order {
-	return order{"remove " + route, admin.RemoveWorker.Request(admin.RemoveWorkerRequest{Route: route})}
+	return order{"remove " + route, api.RemoveWorker.Request(api.RemoveWorkerRequest{Route: route})}
 }
 
 // insist sends an order until it is acknowledged. Its timeout lets the run end if the cluster never

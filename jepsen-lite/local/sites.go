@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
@@ -117,7 +117,7 @@ func (l *localRunner) checkUnregistered(ctx context.Context, workers []*worker) 
 			return err
 		}
 		for _, w := range workers {
-			if slices.ContainsFunc(listed, func(x admin.Worker) bool { return x.Route == w.Name }) {
+			if slices.ContainsFunc(listed, func(x api.Worker) bool { return x.Route == w.Name }) {
 				return fmt.Errorf("%s lists %s", r.Name, w.Name)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -48,12 +48,12 @@ func (l *localRunner) watchStatus(ctx context.Context, w *workload.Watch, sample
 }
 
 // recordAlarms records the applications that have a problem. The problems name only the first few.
-func (l *localRunner) recordAlarms(asked time.Time, replica string, problems []admin.Problem, sums *admin.WorkerSums) {
+func (l *localRunner) recordAlarms(asked time.Time, replica string, problems []api.Problem, sums *api.WorkerSums) {
 	hasProblem := func(code string) bool {
-		return slices.ContainsFunc(problems, func(p admin.Problem) bool { return p.Code == code })
+		return slices.ContainsFunc(problems, func(p api.Problem) bool { return p.Code == code })
 	}
 	o := history.Operation{Kind: history.Alarms, Via: replica, Began: asked, Ended: time.Now(), Outcome: history.OK}
-	o.Lagging = slices.ContainsFunc(problems, func(p admin.Problem) bool { return p.Code == problem.Lagging && p.Replica == replica })
+	o.Lagging = slices.ContainsFunc(problems, func(p api.Problem) bool { return p.Code == problem.Lagging && p.Replica == replica })
 	if hasProblem(problem.ApplicationFailing) {
 		for _, f := range sums.Failing {
 			o.Failing = append(o.Failing, f.Context)

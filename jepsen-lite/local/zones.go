@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -59,7 +59,7 @@ func (l *localRunner) inspectZones(ctx context.Context) {
 	var local, kept []string
 	for i, zone := range feature.ZoneNames {
 		local = append(local, fmt.Sprintf("%s:zoned%d", zone, i+1))
-		kept = append(kept, zone+":"+admin.QuorumKept)
+		kept = append(kept, zone+":"+api.QuorumKept)
 	}
 	l.observeZones(ctx, history.Locality, "", local, l.sampleLocality)
 	for _, r := range l.replicas {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
 )
@@ -40,8 +40,8 @@ func WaitUsable(c *e2ekit.Cluster, route string, contexts ...string) {
 
 // HasContext reports whether w has the context path with the given status. An empty status matches
 // any.
-func HasContext(w *admin.Worker, path, status string) bool {
-	return slices.ContainsFunc(w.Contexts, func(x admin.Context) bool {
+func HasContext(w *api.Worker, path, status string) bool {
+	return slices.ContainsFunc(w.Contexts, func(x api.Context) bool {
 		return x.Path == path && (status == "" || strings.EqualFold(x.Effective, status))
 	})
 }

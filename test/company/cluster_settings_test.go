@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/config"
@@ -41,11 +42,11 @@ func (c *cluster) post(target, text string) (refusal string) {
 
 // withSettingsChanges adds the callbacks that requestSettings needs.
 func (c *cluster) withSettingsChanges(o admin.Operations) admin.Operations {
-	o.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []admin.SettingChange, error) {
+	o.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []api.SettingChange, error) {
 		next := c.requested.Load()
-		var changes []admin.SettingChange
+		var changes []api.SettingChange
 		for _, key := range now.ChangedKeys(next) {
-			changes = append(changes, admin.SettingChange{Key: key})
+			changes = append(changes, api.SettingChange{Key: key})
 		}
 		return next, changes, nil
 	}
@@ -53,7 +54,7 @@ func (c *cluster) withSettingsChanges(o admin.Operations) admin.Operations {
 	o.Doubts = func(_, _ *fsm.State, _ []fsm.Command) []string { return nil }
 	o.Hazards = sharedsettings.Hazards
 	o.Fixed.Hazards = func(_ []byte, _, _ *fsm.State) []*endpoint.Error { return nil }
-	o.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []admin.SettingChange, error) {
+	o.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []api.SettingChange, error) {
 		return nil, nil, nil
 	}
 	o.Fixed.Together = func(_ context.Context, commands []fsm.Command, _ bool) (uint64, error) {
@@ -63,13 +64,13 @@ func (c *cluster) withSettingsChanges(o admin.Operations) admin.Operations {
 }
 
 // fullStatus returns what `quorate status` shows, given the replica's counts of requests.
-func (c *cluster) fullStatus(requests []errorrate.Application) admin.Status {
+func (c *cluster) fullStatus(requests []errorrate.Application) api.Status {
 	view := c.view()
 	view.Members[0].Report.Applications = requests
 	return clusterstatus.Build(&clusterstatus.Input{
 		View:         view,
 		State:        c.state(),
-		Self:         admin.Self{ID: "lb1", Name: "lb1", Ready: true},
+		Self:         api.Self{ID: "lb1", Name: "lb1", Ready: true},
 		Config:       new(config.Config),
 		LatestConfig: new(config.Config),
 		Raft:         raftnode.Status{ClusterID: "company", Leader: "lb1", LeaderName: "lb1", Voters: 1},

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/cli"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
@@ -148,16 +149,16 @@ func (c *cluster) adminConfig() admin.Config {
 		Address: "127.0.0.1:0",
 		Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
 		Status:  c.status,
-		Workers: func() admin.Workers {
+		Workers: func() api.Workers {
 			list, _ := c.view().Workers(raftnode.Applied{State: c.state()}, nil)
 			return list
 		},
-		Settings: func(string, fsm.Disclosure) (admin.SharedKeys, error) {
-			return admin.SharedKeys{Keys: []admin.SharedKey{{Key: "shared.zones", Value: "[{name: dc1}, {name: dc2}]"}}}, nil
+		Settings: func(string, fsm.Disclosure) (api.SharedKeys, error) {
+			return api.SharedKeys{Keys: []api.SharedKey{{Key: "shared.zones", Value: "[{name: dc1}, {name: dc2}]"}}}, nil
 		},
 		Impact:    func(before, after *fsm.State) []string { return appid.Strings(c.view().Impact(before, after)) },
-		Rollout:   func(s *fsm.State, r *fsm.Rollout) admin.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
-		Roll:      func(r *fsm.Roll) admin.Roll { return stateview.RollOf(c.state(), r, nil) },
+		Rollout:   func(s *fsm.State, r *fsm.Rollout) api.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
+		Roll:      func(r *fsm.Roll) api.Roll { return stateview.RollOf(c.state(), r, nil) },
 		Readiness: c.readiness,
 		UnservedWithout: func(worker, path, alias string, others ...string) []string {
 			return c.view().UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
@@ -166,8 +167,8 @@ func (c *cluster) adminConfig() admin.Config {
 		CheckMove: func(*fsm.State, *fsm.Roll) string { return "" },
 		Responds:  func(context.Context, fsm.JVMRoute) bool { return true },
 		Failed:    func(*fsm.Command) []fsm.JVMRoute { return nil },
-		Traffic:   func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
-		Hosts:     func() admin.Hosts { return stateview.HostsOf(c.table) },
+		Traffic:   func(context.Context) api.TrafficHistory { return api.TrafficHistory{} },
+		Hosts:     func() api.Hosts { return stateview.HostsOf(c.table) },
 		Versions: &admin.SettingsVersions{
 			Base:     func(string, fsm.Disclosure) (*fsm.State, uint64, error) { return c.state(), 0, nil },
 			Diff:     func(_, _ *fsm.State, _ fsm.Disclosure) string { return "" },
@@ -184,13 +185,13 @@ func (c *cluster) adminConfig() admin.Config {
 	}
 }
 
-func (c *cluster) drained(_ context.Context, r fsm.JVMRoute, id appid.ID) admin.Drain {
-	return admin.Drain{Route: string(r), Context: string(id.Path), Alias: id.Host, Hold: stateview.HoldOf(c.state().EffectiveIntent(r).Hold)}
+func (c *cluster) drained(_ context.Context, r fsm.JVMRoute, id appid.ID) api.Drain {
+	return api.Drain{Route: string(r), Context: string(id.Path), Alias: id.Host, Hold: stateview.HoldOf(c.state().EffectiveIntent(r).Hold)}
 }
 
 func (c *cluster) propose(_ context.Context, command fsm.Command) (fsm.Result, uint64, error) {
 	if why := c.state().NotYet(&command); why != "" {
-		return fsm.Result{}, 0, &admin.Refused{Detail: why}
+		return fsm.Result{}, 0, &api.Refused{Detail: why}
 	}
 	results, err := c.apply(command)
 	if err != nil {
@@ -200,25 +201,25 @@ func (c *cluster) propose(_ context.Context, command fsm.Command) (fsm.Result, u
 }
 
 // status returns the parts of the status on which the commands act.
-func (c *cluster) status() (s admin.Status) {
+func (c *cluster) status() (s api.Status) {
 	s.Cluster.Schema = c.state().Schema()
 	for _, i := range c.state().EffectiveIntents() {
 		for _, h := range append(i.Contexts, fsm.ContextHold{Hold: i.Hold}) {
 			if hold := stateview.HoldOf(h.Hold); hold != nil {
-				s.Workers.Holds = append(s.Workers.Holds, admin.Intent{Route: string(i.Route), Context: string(h.Path), Alias: h.Alias, Hold: *hold})
+				s.Workers.Holds = append(s.Workers.Holds, api.Intent{Route: string(i.Route), Context: string(h.Path), Alias: h.Alias, Hold: *hold})
 			}
 		}
 	}
 	return s
 }
 
-func (c *cluster) readiness(_ context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) admin.Readiness {
+func (c *cluster) readiness(_ context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) api.Readiness {
 	_, why := c.table.UnreadyOf(r, id, ifReleased)
 	if !ifReleased {
 		why = cmp.Or(stateview.WhyDisplaced(c.state(), r, id), why)
 	}
 	if why != "" {
-		return admin.Readiness{Waiting: map[string]string{"lb1": why}}
+		return api.Readiness{Waiting: map[string]string{"lb1": why}}
 	}
-	return admin.Readiness{Ready: true}
+	return api.Readiness{Ready: true}
 }

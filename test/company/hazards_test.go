@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/errorrate"
@@ -346,7 +346,7 @@ func (k *campus) visitSites() (list []errorrate.Application) {
 func (k *campus) checkStatus() {
 	status := k.fullStatus(k.visitSites())
 	harms := k.model.misdeliveries()
-	warns := slices.ContainsFunc(status.Problems, func(p admin.Problem) bool { return p.Code == problem.AliasesDiffer })
+	warns := slices.ContainsFunc(status.Problems, func(p api.Problem) bool { return p.Code == problem.AliasesDiffer })
 	if warns != (len(harms) > 0) {
 		k.fail(fmt.Sprintf("the status warns about aliases: %t", warns), "harms: %v; problems: %+v", harms, status.Problems)
 	}

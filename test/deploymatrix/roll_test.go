@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/roll"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
@@ -29,27 +29,27 @@ func (w *world) roll(ctx context.Context, o *outcome) error {
 // rollCluster implements roll.Cluster like the admin API and the CLI.
 type rollCluster struct{ *world }
 
-func (w rollCluster) Workers(context.Context) (admin.Workers, error) {
+func (w rollCluster) Workers(context.Context) (api.Workers, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	list, _ := w.view().Workers(raftnode.Applied{State: w.table.State()}, nil)
 	return list, nil
 }
 
-func (w rollCluster) Holds(ctx context.Context) (list []admin.Intent, err error) {
+func (w rollCluster) Holds(ctx context.Context) (list []api.Intent, err error) {
 	for _, i := range w.state().Intents() {
 		h, _ := w.HoldOf(ctx, roll.Target{Worker: string(i.Route)})
-		list = append(list, admin.Intent{Route: string(i.Route), Hold: *h})
+		list = append(list, api.Intent{Route: string(i.Route), Hold: *h})
 	}
 	return list, nil
 }
 
-func (w rollCluster) HoldOf(_ context.Context, t roll.Target) (*admin.Hold, error) {
+func (w rollCluster) HoldOf(_ context.Context, t roll.Target) (*api.Hold, error) {
 	i := w.state().Intent(fsm.JVMRoute(t.Worker))
 	if i == nil {
 		return nil, nil
 	}
-	return &admin.Hold{Mode: i.Hold.Mode.String(), Reason: i.Hold.Reason}, nil
+	return &api.Hold{Mode: i.Hold.Mode.String(), Reason: i.Hold.Reason}, nil
 }
 
 func (w rollCluster) Change(_ context.Context, change roll.Change) (err error) {
@@ -77,8 +77,8 @@ func (w rollCluster) Change(_ context.Context, change roll.Change) (err error) {
 	}
 }
 
-func (w rollCluster) Rolls(context.Context) (admin.Rolls, error) {
-	list := admin.Rolls{Recorded: true}
+func (w rollCluster) Rolls(context.Context) (api.Rolls, error) {
+	list := api.Rolls{Recorded: true}
 	for _, r := range w.state().Rolls() {
 		list.Rolls = append(list.Rolls, stateview.RollOf(w.controller.State(), r, w.controller.Verdict(r)))
 	}
@@ -92,13 +92,13 @@ func (w rollCluster) record(c fsm.Command, err error) error {
 	return w.withLeader(func() error { return w.apply(c) })
 }
 
-func (w rollCluster) StartRoll(_ context.Context, q admin.RollStartRequest) error {
+func (w rollCluster) StartRoll(_ context.Context, q api.RollStartRequest) error {
 	return w.record(q.Command())
 }
-func (w rollCluster) UpdateRoll(_ context.Context, q admin.RollUpdateRequest) error {
+func (w rollCluster) UpdateRoll(_ context.Context, q api.RollUpdateRequest) error {
 	return w.record(q.Command())
 }
-func (w rollCluster) EndRoll(_ context.Context, q admin.RollEndRequest) error {
+func (w rollCluster) EndRoll(_ context.Context, q api.RollEndRequest) error {
 	return w.record(q.Command())
 }
 
@@ -118,7 +118,7 @@ func (w rollCluster) AwaitRequests(ctx context.Context, t roll.Target) error {
 	return w.await(ctx, func() bool { return len(w.workers[t.Worker].inFlight) == 0 })
 }
 
-func (w rollCluster) Update(_ context.Context, target admin.RollWorker) error {
+func (w rollCluster) Update(_ context.Context, target api.RollWorker) error {
 	w.mu.Lock()
 	w.current.lastUpdate = time.Now()
 	w.deploy(w.workers[target.Route])

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/testcert"
 )
@@ -170,12 +170,12 @@ func (c *Cluster) FollowerIndex() int {
 func (c *Cluster) IndexOf(name string) int { return slices.Index(c.Replicas, c.Named(name)) }
 
 // TryStatus is like Status but returns an error instead of failing the test.
-func (c *Cluster) TryStatus(i int) (*admin.Status, error) {
+func (c *Cluster) TryStatus(i int) (*api.Status, error) {
 	return c.Replicas[i].Status(context.Background())
 }
 
 // Status returns replica i's status from the admin API.
-func (c *Cluster) Status(i int) *admin.Status {
+func (c *Cluster) Status(i int) *api.Status {
 	c.T.Helper()
 	s, err := c.TryStatus(i)
 	c.Must(err)
@@ -183,7 +183,7 @@ func (c *Cluster) Status(i int) *admin.Status {
 }
 
 // Workers returns replica i's worker list from the admin API.
-func (c *Cluster) Workers(i int) []admin.Worker {
+func (c *Cluster) Workers(i int) []api.Worker {
 	c.T.Helper()
 	all, err := c.Replicas[i].Workers(context.Background())
 	c.Must(err)
@@ -191,7 +191,7 @@ func (c *Cluster) Workers(i int) []admin.Worker {
 }
 
 // WorkerAt returns replica i's view of the named worker, or nil if the worker is unknown there.
-func (c *Cluster) WorkerAt(i int, name string) *admin.Worker {
+func (c *Cluster) WorkerAt(i int, name string) *api.Worker {
 	c.T.Helper()
 	w, err := c.Replicas[i].Worker(context.Background(), name)
 	c.Must(err)
@@ -228,7 +228,7 @@ func (c *Cluster) LastLogLine(i int) string { return c.Replicas[i].Said(1) }
 // CheckReady returns nil if replica i reports that it is ready, and otherwise an error with the
 // reasons.
 func (c *Cluster) CheckReady(i int) error {
-	r, err := http.Get("http://" + c.Replicas[i].Admin + admin.CheckReady.Path)
+	r, err := http.Get("http://" + c.Replicas[i].Admin + api.CheckReady.Path)
 	if err != nil {
 		return err
 	}

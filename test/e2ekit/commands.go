@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // WantOutput runs a command, and checks its exit code and that its output contains each text.
@@ -61,7 +61,7 @@ func (c *Cluster) WriteShared(format string, args ...any) string {
 
 // BaseIndex returns the index that a dry run prints.
 func (c *Cluster) BaseIndex() string {
-	var would admin.Settings
+	var would api.Settings
 	_, out, _ := c.RunCLI(0, "config", "apply", c.WriteShared(""), "--dry-run", "-o", "json")
 	c.Must(json.Unmarshal([]byte(out), &would))
 	return fmt.Sprint(would.BaseIndex)

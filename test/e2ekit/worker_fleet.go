@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 )
 
@@ -110,7 +110,7 @@ func (m *Fleet) Change(round int, via *localcluster.Replica) {
 				ctx, cancel := TimeoutContext()
 				defer cancel()
 				return localcluster.Wait(ctx, "the hold", func() error { // retry: a busy host can briefly leave the cluster without a leader
-					_, _, err := admin.HoldWorker.Call(ctx, via, admin.WorkerIntentRequest{Route: fleetWorkerName(a)})
+					_, _, err := api.HoldWorker.Call(ctx, via, api.WorkerIntentRequest{Route: fleetWorkerName(a)})
 					return err
 				})
 			})

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
@@ -15,7 +17,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
-	"go.yaml.in/yaml/v3"
 )
 
 // ReadRecording decodes a file in testdata with the responses of another load balancer.
@@ -31,7 +32,7 @@ func ReadRecording(t *testing.T, name string, into any) {
 }
 
 // RouterOf returns a function that routes requests as a replica with the given configuration does.
-func RouterOf(t *testing.T, document string) func(host, client, path string) admin.Why {
+func RouterOf(t *testing.T, document string) func(host, client, path string) api.Why {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "quorate.yaml")
 	WriteFile(t, file, []byte(document))
@@ -44,8 +45,8 @@ func RouterOf(t *testing.T, document string) func(host, client, path string) adm
 		state, _ = fsm.Preview(state, command)
 	}
 	table, settings := proxy.TableOf(state), localconfig.RequestSettings(cfg)
-	return func(host, client, path string) admin.Why {
-		q := admin.WhyRequest{Scheme: "http", Port: 8080, Host: host, Path: path, Client: netip.MustParseAddr(client)}
+	return func(host, client, path string) api.Why {
+		q := api.WhyRequest{Scheme: "http", Port: 8080, Host: host, Path: path, Client: netip.MustParseAddr(client)}
 		return history.Explain(table, 0, time.Now(), q, settings, func(*route.Candidate) {})
 	}
 }

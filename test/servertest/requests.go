@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // A Response is a complete HTTP response.
@@ -47,9 +47,9 @@ func (s *Server) Call(t testing.TB, request, body string, header ...string) Resp
 }
 
 // Status returns the response to GET /api/v1/status.
-func (s *Server) Status(t testing.TB) (status admin.Status) {
+func (s *Server) Status(t testing.TB) (status api.Status) {
 	t.Helper()
-	s.Call(t, admin.GetStatus.Describe().Pattern(), "").Decode(t, http.StatusOK, &status)
+	s.Call(t, api.GetStatus.Describe().Pattern(), "").Decode(t, http.StatusOK, &status)
 	return status
 }
 

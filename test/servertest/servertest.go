@@ -25,7 +25,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/logging"
 	"github.com/quorate/quorate/cmd/quorate/app/server"
 	"github.com/quorate/quorate/config"
@@ -61,7 +61,7 @@ func Start(t testing.TB, settings ...string) *Server {
 	addresses := s.run(t)
 	s.Traffic, s.MCMP, s.Admin = addresses.Traffic[0], addresses.MCMP[0], addresses.Admin
 	testenv.Eventually(t, "the replica is ready", func() bool {
-		return s.Call(t, admin.CheckReady.Describe().Pattern(), "").Status == http.StatusOK
+		return s.Call(t, api.CheckReady.Describe().Pattern(), "").Status == http.StatusOK
 	})
 	testenv.Eventually(t, "the replica uses the newest log schema", func() bool {
 		return s.Status(t).Cluster.Schema == fsm.SchemaVersion
@@ -70,7 +70,7 @@ func Start(t testing.TB, settings ...string) *Server {
 }
 
 // run runs the replica until the test ends, and returns its addresses as soon as it listens.
-func (s *Server) run(t testing.TB) admin.Addresses {
+func (s *Server) run(t testing.TB) api.Addresses {
 	t.Helper()
 	cfg, err := s.loadConfig()
 	if err != nil {
@@ -81,10 +81,10 @@ func (s *Server) run(t testing.TB) admin.Addresses {
 	if err != nil {
 		t.Fatal(err)
 	}
-	listening := make(chan admin.Addresses, 1)
+	listening := make(chan api.Addresses, 1)
 	replica := server.New(server.Options{
 		Config: cfg, Reload: s.loadConfig, Logs: logs, Version: "dev",
-		Ready: func(addresses admin.Addresses, _ int) { listening <- addresses },
+		Ready: func(addresses api.Addresses, _ int) { listening <- addresses },
 	})
 
 	// The context of the test would end before the cleanups that still need the replica.
@@ -110,7 +110,7 @@ func (s *Server) run(t testing.TB) admin.Addresses {
 		return addresses
 	case <-stopped:
 		t.Fatal("the replica did not start")
-		return admin.Addresses{}
+		return api.Addresses{}
 	}
 }
 

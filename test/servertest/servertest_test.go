@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -17,7 +17,7 @@ func TestAPIOfARunningReplica(t *testing.T) {
 	s := servertest.Start(t, servertest.RequireTokens(t))
 
 	t.Run("a revocation ends the token and its event stream", func(t *testing.T) {
-		var added admin.TokenChange
+		var added api.TokenChange
 		s.Call(t, "POST /api/v1/tokens", `{"name": "alice", "role": "view"}`).Decode(t, 200, &added)
 		request, _ := http.NewRequestWithContext(t.Context(), "GET", "http://"+s.Admin+"/api/v1/events", nil)
 		request.Header.Set("Authorization", "Bearer "+added.Token)

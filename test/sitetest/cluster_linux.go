@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/mcmp/client"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -149,7 +149,7 @@ func (c *Cluster) CheckHealthy() error {
 // CheckReported returns an error unless replica i reports a problem whose detail has all the words.
 func (c *Cluster) CheckReported(i int, code string, words ...string) error {
 	problems := c.Status(i).Problems
-	matches := func(p admin.Problem) bool {
+	matches := func(p api.Problem) bool {
 		return p.Code == code && !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(p.Detail, word) })
 	}
 	if !slices.ContainsFunc(problems, matches) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 )
@@ -87,7 +87,7 @@ func TestUnhealthyApplicationIsReported(t *testing.T) {
 	for i := range c.Replicas {
 		e2ekit.WaitFor(t, e2ekit.Timeout, "the recovery", func() error {
 			// The failed requests count for another minute.
-			left := slices.DeleteFunc(c.Status(i).Problems, func(p admin.Problem) bool { return p.Code == "application_failing" })
+			left := slices.DeleteFunc(c.Status(i).Problems, func(p api.Problem) bool { return p.Code == "application_failing" })
 			if len(left) > 0 {
 				return errors.New(localcluster.Problems(left))
 			}

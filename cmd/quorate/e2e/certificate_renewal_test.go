@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -113,7 +113,7 @@ func awaitCertificateInUse(c *e2ekit.Cluster, i int, cert testcert.Certificate) 
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the certificate of "+cert.TLS.Leaf.Subject.CommonName, func() error {
 		inUse := c.Status(i).Certificates
-		if !slices.ContainsFunc(inUse, func(x admin.Certificate) bool { return x.Serial == cert.Serial().Text(16) }) {
+		if !slices.ContainsFunc(inUse, func(x api.Certificate) bool { return x.Serial == cert.Serial().Text(16) }) {
 			return fmt.Errorf("in use: %+v", inUse)
 		}
 		return nil
@@ -227,7 +227,7 @@ func TestRenewalAppliesOnlyTheCertificate(t *testing.T) {
 		t.Helper()
 		e2ekit.WaitFor(t, e2ekit.Timeout, problem.TLSFileUnusable, func() error {
 			problems := c.Status(0).Problems
-			if slices.ContainsFunc(problems, func(p admin.Problem) bool { return p.Code == problem.TLSFileUnusable }) != want {
+			if slices.ContainsFunc(problems, func(p api.Problem) bool { return p.Code == problem.TLSFileUnusable }) != want {
 				return errors.New("problems: " + localcluster.Problems(problems))
 			}
 			return nil

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -57,7 +57,7 @@ func TestDrainCountsSessions(t *testing.T) {
 			get(i+1, "/shop/", fmt.Sprintf("S%d.w1", i+1))
 		}
 	}
-	var d admin.Drain
+	var d api.Drain
 	c.Must(json.NewDecoder(strings.NewReader(run("drain", "w1", "--no-wait", "-o", "json"))).Decode(&d))
 	if s := d.Sessions; s == nil || s.Count != 20 || s.Estimated || !s.Partial || s.Timeout != 3600 {
 		t.Errorf("got %+v, want exactly 20 sessions, partial because the replicas have just started", s)

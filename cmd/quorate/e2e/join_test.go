@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/test/e2ekit"
 )
@@ -41,7 +41,7 @@ func TestFourthReplicaJoins(t *testing.T) {
 	}
 	for at := range c.Replicas {
 		e2ekit.WaitFor(t, e2ekit.Timeout, c.Replicas[at].Name+" to see lb4", func() error {
-			var lb4 admin.Replica
+			var lb4 api.Replica
 			for _, r := range c.Status(at).Replicas {
 				if r.Name == "lb4" {
 					lb4 = r
@@ -99,7 +99,7 @@ func TestWrongSecretIsRefused(t *testing.T) {
 			t.Errorf("%s: %d replicas, problems %v", c.Replicas[at].Name, len(s.Replicas), s.Problems)
 		}
 	}
-	var s *admin.Status
+	var s *api.Status
 	if r.Running() {
 		s = c.Status(i)
 		if s.Replica.Ready || s.Cluster.ID != "" {

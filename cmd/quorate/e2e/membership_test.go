@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
 )
@@ -105,7 +105,7 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 		makeWitness(c, 4)
 		c.StartReplica(4)
 		c.AwaitHealthy(0, 1, 2, 3, 4)
-		if a := c.Status(0).Replicas; !slices.ContainsFunc(a, func(r admin.Replica) bool { return r.Name == "lb5" && len(r.Addresses.Traffic) == 0 }) {
+		if a := c.Status(0).Replicas; !slices.ContainsFunc(a, func(r api.Replica) bool { return r.Name == "lb5" && len(r.Addresses.Traffic) == 0 }) {
 			t.Errorf("no witness among %+v", a)
 		}
 	})

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
@@ -55,7 +55,7 @@ func awaitMetric(c *e2ekit.Cluster, want int, name string, having ...string) {
 	})
 }
 
-func awaitOldProcesses(c *e2ekit.Cluster, want ...admin.OldProcess) {
+func awaitOldProcesses(c *e2ekit.Cluster, want ...api.OldProcess) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the old processes", func() error {
 		if got := c.Status(0).Replica.OldProcesses; !slices.Equal(got, want) {
@@ -105,7 +105,7 @@ func TestRestartsUnderLoadKeepLimitsAndCounts(t *testing.T) {
 		loads = append(loads, loadgen.Start(t, cfg))
 	}
 	var connections []*localcluster.TCPClient
-	var staying []admin.OldProcess
+	var staying []api.OldProcess
 	var leaving []int
 	for i := range restarts {
 		conn, err := dial()
@@ -113,7 +113,7 @@ func TestRestartsUnderLoadKeepLimitsAndCounts(t *testing.T) {
 			t.Fatalf("TCP connection %d: %v", i+1, err)
 		} else if err == nil {
 			connections = append(connections, conn)
-			staying = append(staying, admin.OldProcess{PID: r.PID(), Requests: 1, Connections: 1})
+			staying = append(staying, api.OldProcess{PID: r.PID(), Requests: 1, Connections: 1})
 		} else {
 			leaving = append(leaving, r.PID())
 		}

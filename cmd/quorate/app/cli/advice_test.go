@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
@@ -48,26 +48,26 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 		switch path := r.URL.Path; {
 		case path == "/api/v1/why":
 			q := r.URL.Query()
-			answer = history.Explain(table, 7, time.UnixMilli(1_000_000), admin.WhyRequest{Host: q.Get("host"), Path: q.Get("path"), Cookies: q["cookie"],
+			answer = history.Explain(table, 7, time.UnixMilli(1_000_000), api.WhyRequest{Host: q.Get("host"), Path: q.Get("path"), Cookies: q["cookie"],
 				Method: q.Get("method"), Headers: q["header"]},
 				&proxy.Config{DisallowedMethods: []string{"TRACE"}}, func(*route.Candidate) {})
 		case path == "/api/v1/workers":
 			list := stateview.WorkersOf(table, 7, time.UnixMilli(1_000_000))
 			list.Workers[0].Reachable = map[string]bool{"lb1": true}
 			answer = list
-		case path == admin.ResolveSelector.Path:
+		case path == api.ResolveSelector.Path:
 			resolveUndeclared(w, r)
 			return
-		case path == admin.GetStatus.Path:
+		case path == api.GetStatus.Path:
 			respond(w, r, http.StatusNotFound)
 			return
 		case strings.HasPrefix(path, "/api/v1/contexts/"):
-			answer = admin.Drain{Context: "/shop", Idle: 90}
-		case r.Method == "DELETE", path == admin.ListRollouts.Path:
+			answer = api.Drain{Context: "/shop", Idle: 90}
+		case r.Method == "DELETE", path == api.ListRollouts.Path:
 			answer = struct{}{}
 		default:
 			name := strings.Split(path, "/")[4]
-			drain := admin.Drain{Route: name, Idle: 90, Hold: stateview.HoldOf(state.Node(fsm.JVMRoute(name)).Hold)}
+			drain := api.Drain{Route: name, Idle: 90, Hold: stateview.HoldOf(state.Node(fsm.JVMRoute(name)).Hold)}
 			if r.URL.Query().Has("dry_run") {
 				drain.Unserved = view.UnservedWithout(fsm.JVMRoute(name), "", "")
 			}
@@ -194,8 +194,8 @@ func TestHoldValidatesArguments(t *testing.T) {
 }
 
 func TestDrainedWorkerMayStop(t *testing.T) {
-	drain := &admin.Hold{Mode: "drain"}
-	for want, now := range map[string]admin.Drain{
+	drain := &api.Hold{Mode: "drain"}
+	for want, now := range map[string]api.Drain{
 		"Do not stop the worker yet: 2 requests in flight.":                           {Hold: drain, InFlight: 2, Idle: 100},
 		"Do not stop the worker yet: lb2 may still send requests to it.":              {Hold: drain, Unconfirmed: []string{"lb2"}, Idle: 100},
 		"Idle for 20s. After 1m the worker is considered drained and can be stopped.": {Hold: drain, Idle: 20},
@@ -227,13 +227,13 @@ func TestReplayStateAgesAreRelativeToRequestedTime(t *testing.T) {
 // The event for a hold that is limited to one alias shows that alias.
 func TestEventsShowAliasOfHold(t *testing.T) {
 	for _, c := range []struct {
-		e    admin.Event
+		e    api.Event
 		want string
 	}{
-		{admin.Event{Op: "HOLD", Context: "/shop", Alias: "a.example", Detail: `"new version"`}, `only a.example: "new version"`},
-		{admin.Event{Op: "RELEASE", Context: "/shop", Alias: "a.example"}, "only a.example"},
-		{admin.Event{Op: "HOLD", Context: "/shop", Detail: `"new version"`}, `"new version"`},
-		{admin.Event{Op: "ENABLE", Route: "w1", Context: "/shop", Alias: "localhost", Detail: "localhost"}, "localhost"},
+		{api.Event{Op: "HOLD", Context: "/shop", Alias: "a.example", Detail: `"new version"`}, `only a.example: "new version"`},
+		{api.Event{Op: "RELEASE", Context: "/shop", Alias: "a.example"}, "only a.example"},
+		{api.Event{Op: "HOLD", Context: "/shop", Detail: `"new version"`}, `"new version"`},
+		{api.Event{Op: "ENABLE", Route: "w1", Context: "/shop", Alias: "localhost", Detail: "localhost"}, "localhost"},
 	} {
 		if got := detailOf(&c.e); got != c.want {
 			t.Errorf("%+v: %s, want %s", c.e, got, c.want)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
@@ -184,14 +185,14 @@ func startAvailabilityModel(t *testing.T) *availabilityModel {
 	m := &availabilityModel{t: t}
 	pages := console.New(console.Config{
 		Log: slog.New(slog.DiscardHandler), Workers: m.workers,
-		HeadlineParts: func(*admin.Status) (string, string) { return "", "" },
-		Status:        func() admin.Status { return admin.Status{} },
-		History:       func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
-		Traffic:       func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
+		HeadlineParts: func(*api.Status) (string, string) { return "", "" },
+		Status:        func() api.Status { return api.Status{} },
+		History:       func(api.HistoryQuery) (api.History, error) { return api.History{}, nil },
+		Traffic:       func(context.Context) api.TrafficHistory { return api.TrafficHistory{} },
 		Counters:      func(context.Context, counters.Query) []counters.Replica { return nil },
-		Drained:       func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} },
+		Drained:       func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { return api.Drain{} },
 	})
-	api, err := admin.Open(admin.Config{
+	server, err := admin.Open(admin.Config{
 		Address: "127.0.0.1:0", Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		Console: pages.Pages(), Workers: m.workers,
 		Failed: func(c *fsm.Command) []fsm.JVMRoute { return m.view.Load().FailedFor(c) },
@@ -201,7 +202,7 @@ func startAvailabilityModel(t *testing.T) *availabilityModel {
 		},
 		Operate: admin.Operations{
 			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return m.view.Load().Table.State(), 0, nil },
-			Drained:       func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} },
+			Drained:       func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { return api.Drain{} },
 			ReadConfirmed: func(context.Context) (*fsm.State, error) { return m.view.Load().Table.State(), nil },
 			Unconfirmed:   func(context.Context, uint64) []string { return nil },
 			Propose: func(_ context.Context, c fsm.Command) (fsm.Result, uint64, error) {
@@ -214,13 +215,13 @@ func startAvailabilityModel(t *testing.T) *availabilityModel {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup
-	running.Go(func() { api.Run(t.Context()) })
+	running.Go(func() { server.Run(t.Context()) })
 	t.Cleanup(running.Wait)
-	m.url = "http://" + api.Addr().String()
+	m.url = "http://" + server.Addr().String()
 	return m
 }
 
-func (m *availabilityModel) workers() admin.Workers {
+func (m *availabilityModel) workers() api.Workers {
 	v := m.view.Load()
 	list, _ := v.Workers(raftnode.Applied{State: v.Table.State()}, nil)
 	return list

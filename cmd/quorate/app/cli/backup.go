@@ -10,12 +10,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
-	"github.com/spf13/cobra"
 )
 
 // stateTimeout is the timeout for requests that transfer the whole state or thousands of rules.
@@ -75,7 +76,7 @@ the cluster membership. It is verified before it overwrites an existing file.`,
 				return fmt.Errorf("backup: %w", withMkdirHint(err, args[0]))
 			}
 			has := summarizeBackup(applied, len(b))
-			if len(b) > admin.MaxBackupBytes {
+			if len(b) > api.MaxBackupBytes {
 				g.printWarning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
 			}
 			if age > 0 {
@@ -95,7 +96,7 @@ the cluster membership. It is verified before it overwrites an existing file.`,
 // fetchBackup downloads the cluster state. The returned age is an upper bound on how stale the
 // state is, or 0 if a quorum confirmed that the state is current.
 func (c *apiClient) fetchBackup(ctx context.Context) (b []byte, age time.Duration, err error) {
-	request := admin.GetBackup.Request(endpoint.None{})
+	request := api.GetBackup.Request(endpoint.None{})
 	resp, err := c.sendRequest(ctx, request)
 	if err != nil {
 		return nil, 0, err

@@ -9,11 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func certificatesCommand(g *globals) *cobra.Command {
@@ -30,7 +31,7 @@ certificates that the queried replica has loaded from files.`,
 			switch {
 			case err != nil:
 			case g.output == "json":
-				err = json.NewEncoder(g.stdout).Encode(admin.Certificates{Certificates: append([]admin.Certificate{}, s.Certificates...)})
+				err = json.NewEncoder(g.stdout).Encode(api.Certificates{Certificates: append([]api.Certificate{}, s.Certificates...)})
 			case len(s.Certificates) == 0:
 				fmt.Fprintln(g.stdout, "No certificates. Set shared.acme.hosts, or cert_file on a listener.")
 			default:
@@ -45,7 +46,7 @@ certificates that the queried replica has loaded from files.`,
 	return c
 }
 
-func printCertificates(w io.Writer, list []admin.Certificate, now time.Time) {
+func printCertificates(w io.Writer, list []api.Certificate, now time.Time) {
 	t := textfmt.Table{Head: []string{"CERTIFICATE", "STATE", "EXPIRES", "RENEWAL", "SOURCE"}}
 	for _, c := range list {
 		expires, renewal := "-", "-"
@@ -56,7 +57,7 @@ func printCertificates(w io.Writer, list []admin.Certificate, now time.Time) {
 		}
 		if next := cmp.Or(c.RetryAt, c.RenewAt); next != nil && next.After(now) {
 			renewal = "in " + textfmt.Duration(next.Sub(now))
-		} else if c.Source == admin.CertificateFromACME {
+		} else if c.Source == api.CertificateFromACME {
 			renewal = "now"
 		}
 		t.Add(textfmt.Some(c.Names, 2), c.State, expires, renewal, cmp.Or(c.File, "ACME"))
@@ -64,7 +65,7 @@ func printCertificates(w io.Writer, list []admin.Certificate, now time.Time) {
 	t.Print(w)
 }
 
-func printCertificateErrors(w io.Writer, list []admin.Certificate, problems []admin.Problem) {
+func printCertificateErrors(w io.Writer, list []api.Certificate, problems []api.Problem) {
 	printNote := func(note string) { fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(note, 78), "\n  ")) }
 	for _, c := range list {
 		if c.Error != "" {
@@ -80,9 +81,9 @@ func printCertificateErrors(w io.Writer, list []admin.Certificate, problems []ad
 
 // printACMESummary prints the first ACME certificates for `quorate status`, whose problems include
 // the errors.
-func printACMESummary(w io.Writer, all []admin.Certificate, now time.Time) {
+func printACMESummary(w io.Writer, all []api.Certificate, now time.Time) {
 	const limit = 10
-	list := slices.DeleteFunc(slices.Clone(all), func(c admin.Certificate) bool { return c.Source != admin.CertificateFromACME })
+	list := slices.DeleteFunc(slices.Clone(all), func(c api.Certificate) bool { return c.Source != api.CertificateFromACME })
 	if len(list) == 0 {
 		return
 	}
@@ -102,7 +103,7 @@ Each order counts against the CA's rate limits.`,
 		Example: "  quorate certificates renew shop.example.org\n  quorate certificates renew shop.example.org --output json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return requestACMEWork(cmd, g, admin.RenewCertificate.Request(admin.RenewalRequest{Host: args[0]}),
+			return requestACMEWork(cmd, g, api.RenewCertificate.Request(api.RenewalRequest{Host: args[0]}),
 				"Ordering a certificate for "+args[0]+".\nRun `quorate certificates` to see the result.")
 		},
 	}
@@ -119,7 +120,7 @@ certificates and their keys stay the same.`,
 		Example: "  quorate certificates rotate-account-key\n  quorate certificates rotate-account-key --output json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return requestACMEWork(cmd, g, admin.RotateAccountKey.Request(endpoint.None{}),
+			return requestACMEWork(cmd, g, api.RotateAccountKey.Request(endpoint.None{}),
 				"Replacing the key of the ACME account.\nRun `quorate events` to see the result.")
 		},
 	}

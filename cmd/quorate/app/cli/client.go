@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/oserr"
@@ -153,8 +154,8 @@ func (c *apiClient) Do(ctx context.Context, request endpoint.Request) ([]byte, e
 }
 
 // workers returns the current list of workers.
-func (c *apiClient) workers(ctx context.Context) (admin.Workers, error) {
-	list, _, err := admin.ListWorkers.Call(ctx, c, admin.AtRequest{})
+func (c *apiClient) workers(ctx context.Context) (api.Workers, error) {
+	list, _, err := api.ListWorkers.Call(ctx, c, api.AtRequest{})
 	return list, err
 }
 

@@ -12,9 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // An adminAddress is one address of --addr.
@@ -91,7 +92,7 @@ func (c *apiClient) selectAddress(ctx context.Context) error {
 	start := slices.Index(c.addresses, c.adminAddress)
 	for i := range c.addresses {
 		next := apiClient{adminAddress: c.addresses[(start+i)%len(c.addresses)], http: &probe, tls: c.tls}
-		_, _, err := next.roundTrip(ctx, admin.CheckLive.Request(endpoint.None{}))
+		_, _, err := next.roundTrip(ctx, api.CheckLive.Request(endpoint.None{}))
 		if err == nil {
 			c.adminAddress = next.adminAddress
 			if i > 0 {

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -32,7 +32,7 @@ func TestErrorResponsesGetACodeAndAHint(t *testing.T) {
 		{409, `{"detail": "an unsupported release sends no code"}`, "", "", "older version"},
 	} {
 		c := &apiClient{token: test.token}
-		err := c.statusError(admin.GetStatus.Request(admin.AtRequest{}), test.status, []byte(test.body))
+		err := c.statusError(api.GetStatus.Request(api.AtRequest{}), test.status, []byte(test.body))
 		hinted, _ := errors.AsType[textfmt.Hinted](err)
 		hintMatches := strings.Contains(hinted.Hint, test.hint) && (hinted.Hint == "") == (test.hint == "")
 		if endpoint.CodeOf(err) != test.code || statusCodeOf(err) != test.status || !hintMatches {
@@ -48,7 +48,7 @@ func TestResponsesOfOtherServersGetAHint(t *testing.T) {
 		`{"error": "bad"}`:                                hintAdminPort,
 		"Client sent an HTTP request to an HTTPS server.": "--addr https://lb1:7302",
 	} {
-		err := c.statusError(admin.GetStatus.Request(admin.AtRequest{}), http.StatusBadRequest, []byte(body))
+		err := c.statusError(api.GetStatus.Request(api.AtRequest{}), http.StatusBadRequest, []byte(body))
 		if hinted, _ := errors.AsType[textfmt.Hinted](err); !strings.Contains(hinted.Hint, want) {
 			t.Errorf("%s: %v, hint %q", body, err, hinted.Hint)
 		}

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/test/testcert"
 )
@@ -100,7 +100,7 @@ func (h *testHost) newClient() *apiClient {
 
 // reach returns the name of the replica that responds to c, or the error as the operator sees it.
 func (h *testHost) reach(c *apiClient) string {
-	body, err := c.Do(context.Background(), admin.CheckLive.Request(endpoint.None{}))
+	body, err := c.Do(context.Background(), api.CheckLive.Request(endpoint.None{}))
 	if err != nil {
 		return h.g.formatError(err, "")
 	}

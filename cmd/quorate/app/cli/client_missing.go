@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -69,7 +69,7 @@ type tlsPortFindings struct {
 }
 
 func (c *apiClient) examineTLSPort() (found tlsPortFindings) {
-	request, err := admin.GetStatus.Request(admin.AtRequest{}).HTTP(context.Background(), c.base)
+	request, err := api.GetStatus.Request(api.AtRequest{}).HTTP(context.Background(), c.base)
 	if err != nil {
 		return found
 	}

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // Using plain HTTP on a TLS listener, or the reverse, results in an error that explains the fix.
@@ -72,7 +72,7 @@ func TestStatusDoesNotWaitForWorkers(t *testing.T) {
 	for problem, waited := range map[string]int{"no_usable_worker": 0, "replica_unreachable": 3} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			status := sampleStatus()
-			status.Cluster.Healthy, status.Problems = false, []admin.Problem{{Code: problem}}
+			status.Cluster.Healthy, status.Problems = false, []api.Problem{{Code: problem}}
 			_ = json.NewEncoder(w).Encode(status)
 		}))
 		for args, want := range map[string]int{"status": 3, "status --wait 1ms": waited} {
@@ -190,7 +190,7 @@ func TestAdminAddressesAreCompletedOrRejected(t *testing.T) {
 }
 
 func TestClientNamesEachSilentReplica(t *testing.T) {
-	broken := stubs{on(admin.CheckLive, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))}
+	broken := stubs{on(api.CheckLive, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))}
 	first, second := broken.start(t), broken.start(t)
 	command := "events --addr " + first + "," + second
 	runOffline(command).want(t, 1, "no replica responded: "+first, second)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -67,32 +67,32 @@ func settings(q *nameQuery) (names []string) {
 }
 
 func workerNames(q *nameQuery) []string {
-	return collectNames(fetch(q, admin.ListWorkers).Workers, func(w admin.Worker) string { return w.Route })
+	return collectNames(fetch(q, api.ListWorkers).Workers, func(w api.Worker) string { return w.Route })
 }
 
 // releasableWorkers also returns the unregistered workers that are still drained or held.
 func releasableWorkers(q *nameQuery) []string {
-	list := fetch(q, admin.ListWorkers)
-	registered := collectNames(list.Workers, func(w admin.Worker) string { return w.Route })
-	return append(registered, collectNames(list.Away, func(a admin.Away) string { return a.Route })...)
+	list := fetch(q, api.ListWorkers)
+	registered := collectNames(list.Workers, func(w api.Worker) string { return w.Route })
+	return append(registered, collectNames(list.Away, func(a api.Away) string { return a.Route })...)
 }
 
 func domainNames(q *nameQuery) []string {
-	return collectNames(fetch(q, admin.ListWorkers).Workers, func(w admin.Worker) string { return w.Domain })
+	return collectNames(fetch(q, api.ListWorkers).Workers, func(w api.Worker) string { return w.Domain })
 }
 
 func zoneNames(q *nameQuery) []string {
-	names, _ := zonesOf(fetch(q, admin.GetSettings)) // a completion cannot report errors
+	names, _ := zonesOf(fetch(q, api.GetSettings)) // a completion cannot report errors
 	return names
 }
 
 func balancerNames(q *nameQuery) []string {
-	return collectNames(fetch(q, admin.ListWorkers).Workers, func(w admin.Worker) string { return w.Balancer })
+	return collectNames(fetch(q, api.ListWorkers).Workers, func(w api.Worker) string { return w.Balancer })
 }
 
 // selectContexts returns the contexts of the workers that args names, or of all if it names none.
-func selectContexts(workers []admin.Worker, args []string) (contexts []admin.Context) {
-	isNamed := func(w admin.Worker) bool { return slices.Contains(args, w.Route) }
+func selectContexts(workers []api.Worker, args []string) (contexts []api.Context) {
+	isNamed := func(w api.Worker) bool { return slices.Contains(args, w.Route) }
 	all := !slices.ContainsFunc(workers, isNamed)
 	for _, w := range workers {
 		if all || isNamed(w) {
@@ -103,7 +103,7 @@ func selectContexts(workers []admin.Worker, args []string) (contexts []admin.Con
 }
 
 func contextPaths(q *nameQuery) []string {
-	contexts := selectContexts(fetch(q, admin.ListWorkers).Workers, q.args)
+	contexts := selectContexts(fetch(q, api.ListWorkers).Workers, q.args)
 	hosts := map[string]string{} // by path, the host of an application
 	isShared := map[string]bool{}
 	for _, c := range contexts {
@@ -111,7 +111,7 @@ func contextPaths(q *nameQuery) []string {
 		isShared[c.Path] = isShared[c.Path] || (known && host != c.Host)
 		hosts[c.Path] = c.Host
 	}
-	return collectNames(contexts, func(c admin.Context) string {
+	return collectNames(contexts, func(c api.Context) string {
 		if isShared[c.Path] {
 			return c.Host + c.Path
 		}
@@ -120,7 +120,7 @@ func contextPaths(q *nameQuery) []string {
 }
 
 func aliasNames(q *nameQuery) (names []string) {
-	list := fetch(q, admin.ListWorkers)
+	list := fetch(q, api.ListWorkers)
 	for _, c := range selectContexts(list.Workers, q.args) {
 		names = append(names, c.Aliases...)
 	}
@@ -131,12 +131,12 @@ func aliasNames(q *nameQuery) (names []string) {
 }
 
 func outagePaths(q *nameQuery) []string {
-	return collectNames(fetch(q, admin.ListWorkers).Outages, func(o admin.Outage) string { return o.Context })
+	return collectNames(fetch(q, api.ListWorkers).Outages, func(o api.Outage) string { return o.Context })
 }
 
 // forgettableHosts returns the remembered host names that no worker has.
 func forgettableHosts(q *nameQuery) (names []string) {
-	for _, h := range fetch(q, admin.ListHosts).Hosts {
+	for _, h := range fetch(q, api.ListHosts).Hosts {
 		if !h.Registered {
 			names = append(names, h.Name)
 		}
@@ -146,9 +146,9 @@ func forgettableHosts(q *nameQuery) (names []string) {
 
 // replicaNames returns the name of each replica, or its ID if another replica has the same name.
 func replicaNames(q *nameQuery) []string {
-	replicas := fetch(q, admin.GetStatus).Replicas
-	return collectNames(replicas, func(r admin.Replica) string {
-		hasSameName := func(other admin.Replica) bool { return other.Name == r.Name && other.ID != r.ID }
+	replicas := fetch(q, api.GetStatus).Replicas
+	return collectNames(replicas, func(r api.Replica) string {
+		hasSameName := func(other api.Replica) bool { return other.Name == r.Name && other.ID != r.ID }
 		if slices.ContainsFunc(replicas, hasSameName) {
 			return textfmt.ShortID(r.ID)
 		}
@@ -157,13 +157,13 @@ func replicaNames(q *nameQuery) []string {
 }
 
 func floatingIPs(q *nameQuery) []string {
-	return collectNames(fetch(q, admin.GetStatus).FloatingIPs, func(f admin.FloatingIP) string { return f.Address })
+	return collectNames(fetch(q, api.GetStatus).FloatingIPs, func(f api.FloatingIP) string { return f.Address })
 }
 
 // certificateHosts returns the hosts of the ACME certificates, which are the ones that can be renewed.
 func certificateHosts(q *nameQuery) (names []string) {
-	for _, c := range fetch(q, admin.GetStatus).Certificates {
-		if c.Source == admin.CertificateFromACME {
+	for _, c := range fetch(q, api.GetStatus).Certificates {
+		if c.Source == api.CertificateFromACME {
 			names = append(names, c.Names...)
 		}
 	}
@@ -171,12 +171,12 @@ func certificateHosts(q *nameQuery) (names []string) {
 }
 
 func rolloutPaths(q *nameQuery) []string {
-	return collectNames(fetch(q, admin.ListRollouts).Rollouts, func(r admin.Rollout) string { return r.Name() })
+	return collectNames(fetch(q, api.ListRollouts).Rollouts, func(r api.Rollout) string { return r.Name() })
 }
 
 // tokenNames returns the tokens that can be revoked, which excludes those of admin.tokens_file.
 func tokenNames(q *nameQuery) (names []string) {
-	for _, t := range fetch(q, admin.ListTokens).Tokens {
+	for _, t := range fetch(q, api.ListTokens).Tokens {
 		if !t.File {
 			names = append(names, t.Name)
 		}

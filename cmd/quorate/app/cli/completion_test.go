@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // freePlaceholders stand for values that are not the name of something that quorate knows.
@@ -52,22 +52,22 @@ func TestEveryNameHasACompletion(t *testing.T) {
 func serveNames(t *testing.T) (sawToken *atomic.Bool) {
 	status := sampleStatus()
 	status.Replicas[2].Name = "lb2"
-	status.FloatingIPs = []admin.FloatingIP{{Address: "192.0.2.10"}}
-	status.Certificates = []admin.Certificate{{Names: []string{"acme.example"}, Source: admin.CertificateFromACME}, {Names: []string{"file.example"}}}
+	status.FloatingIPs = []api.FloatingIP{{Address: "192.0.2.10"}}
+	status.Certificates = []api.Certificate{{Names: []string{"acme.example"}, Source: api.CertificateFromACME}, {Names: []string{"file.example"}}}
 	responses := map[string]any{
-		admin.GetStatus.Path: status,
-		admin.ListWorkers.Path: admin.Workers{
-			Workers: []admin.Worker{
-				{Route: "w10", Balancer: "main", Domain: "green", Contexts: []admin.Context{{Path: "/api", Aliases: []string{"*"}}}},
-				{Route: "w2", Balancer: "main", Contexts: []admin.Context{{Path: "/shop", Aliases: []string{"shop.example"}}}},
+		api.GetStatus.Path: status,
+		api.ListWorkers.Path: api.Workers{
+			Workers: []api.Worker{
+				{Route: "w10", Balancer: "main", Domain: "green", Contexts: []api.Context{{Path: "/api", Aliases: []string{"*"}}}},
+				{Route: "w2", Balancer: "main", Contexts: []api.Context{{Path: "/shop", Aliases: []string{"shop.example"}}}},
 			},
-			Away:    []admin.Away{{Route: "away"}},
-			Outages: []admin.Outage{{Context: "/old", Aliases: []string{"old.example"}}},
+			Away:    []api.Away{{Route: "away"}},
+			Outages: []api.Outage{{Context: "/old", Aliases: []string{"old.example"}}},
 		},
-		admin.GetSettings.Path:  admin.SharedKeys{Keys: []admin.SharedKey{{Key: "shared.zones", Value: "- {name: dc2}\n- {name: dc1}\n"}}},
-		admin.ListHosts.Path:    json.RawMessage(`{"hosts": [{"name": "old.example"}, {"name": "shop.example", "registered": true}]}`),
-		admin.ListRollouts.Path: admin.Rollouts{Rollouts: []admin.Rollout{{Context: "/shop"}}},
-		admin.ListTokens.Path:   admin.Tokens{Tokens: []admin.TokenInfo{{Name: "alice"}, {Name: "root", File: true}}},
+		api.GetSettings.Path:  api.SharedKeys{Keys: []api.SharedKey{{Key: "shared.zones", Value: "- {name: dc2}\n- {name: dc1}\n"}}},
+		api.ListHosts.Path:    json.RawMessage(`{"hosts": [{"name": "old.example"}, {"name": "shop.example", "registered": true}]}`),
+		api.ListRollouts.Path: api.Rollouts{Rollouts: []api.Rollout{{Context: "/shop"}}},
+		api.ListTokens.Path:   api.Tokens{Tokens: []api.TokenInfo{{Name: "alice"}, {Name: "root", File: true}}},
 	}
 	sawToken = new(atomic.Bool)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -132,12 +132,12 @@ func TestCompletionOffersTheRightNames(t *testing.T) {
 }
 
 func TestCompletionOffersEverySite(t *testing.T) {
-	site := func(host, path string) admin.Context {
-		return admin.Context{Host: host, Path: path, Aliases: []string{host}}
+	site := func(host, path string) api.Context {
+		return api.Context{Host: host, Path: path, Aliases: []string{host}}
 	}
-	list := admin.Workers{Workers: []admin.Worker{
-		{Route: "w1", Contexts: []admin.Context{site("a.example", "/app"), site("b.example", "/app")}},
-		{Route: "w2", Contexts: []admin.Context{site("b.example", "/app"), site("c.example", "/wiki")}},
+	list := api.Workers{Workers: []api.Worker{
+		{Route: "w1", Contexts: []api.Context{site("a.example", "/app"), site("b.example", "/app")}},
+		{Route: "w2", Contexts: []api.Context{site("b.example", "/app"), site("c.example", "/wiki")}},
 	}}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(list) }))
 	defer s.Close()

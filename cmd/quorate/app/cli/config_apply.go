@@ -13,13 +13,14 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func configApplyCommand(g *globals) *cobra.Command {
@@ -74,7 +75,7 @@ list them. Changes affect all replicas immediately.`,
 }
 
 // A settingsChange is a request to change the shared settings.
-type settingsChange struct{ admin.SettingsRequest }
+type settingsChange struct{ api.SettingsRequest }
 
 func (s *settingsChange) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&s.Reason, "reason", "", "`TEXT` to record in the history")
@@ -90,15 +91,15 @@ func (s *settingsChange) addFlags(c *cobra.Command) {
 }
 
 // send applies a configuration, and returns the response.
-func (s settingsChange) send(ctx context.Context, c *apiClient, text []byte) ([]byte, *admin.Settings, error) {
+func (s settingsChange) send(ctx context.Context, c *apiClient, text []byte) ([]byte, *api.Settings, error) {
 	s.Configuration = text
 	c.http.Timeout = stateTimeout
-	did, raw, err := admin.ChangeSettings.Call(ctx, c, s.SettingsRequest)
+	did, raw, err := api.ChangeSettings.Call(ctx, c, s.SettingsRequest)
 	return raw, &did, err
 }
 
 // report prints a response, and returns the error that sets the exit code.
-func (s settingsChange) report(g *globals, raw []byte, did *admin.Settings) error {
+func (s settingsChange) report(g *globals, raw []byte, did *api.Settings) error {
 	g.warnAboutSettings(did)
 	g.warnUnconfirmed(did.Unconfirmed)
 	if g.output == "json" {
@@ -112,7 +113,7 @@ func (s settingsChange) report(g *globals, raw []byte, did *admin.Settings) erro
 	return nil
 }
 
-func (g *globals) warnAboutSettings(did *admin.Settings) {
+func (g *globals) warnAboutSettings(did *api.Settings) {
 	for _, what := range append(did.Unmet, did.Doubts...) {
 		g.printWarning(what)
 	}
@@ -120,14 +121,14 @@ func (g *globals) warnAboutSettings(did *admin.Settings) {
 }
 
 // printSettings prints the diff, and then each change other than that of a list, because the diff omits default values.
-func printSettings(w io.Writer, did admin.Settings) {
+func printSettings(w io.Writer, did api.Settings) {
 	if len(did.Changes) == 0 {
 		fmt.Fprintln(w, "No change.")
 		return
 	}
 	if did.Diff != "" {
 		fmt.Fprintln(textfmt.Unedited(w), did.Diff)
-		did.Changes = slices.DeleteFunc(slices.Clone(did.Changes), func(c admin.SettingChange) bool { return strings.HasPrefix(c.To, "[") })
+		did.Changes = slices.DeleteFunc(slices.Clone(did.Changes), func(c api.SettingChange) bool { return strings.HasPrefix(c.To, "[") })
 	}
 	width := 0
 	for _, c := range did.Changes {
@@ -151,30 +152,30 @@ var errNoReplica = errors.New("no replica is running")
 
 // previewApply performs a dry run of `config apply` against the replica that the file configures. That
 // replica has a second to show that it is running, and then as long as `config apply` would wait.
-func (g *globals) previewApply(ctx context.Context, file string, conf *config.Config) (admin.Settings, error) {
+func (g *globals) previewApply(ctx context.Context, file string, conf *config.Config) (api.Settings, error) {
 	namedAddr := os.Getenv("QUORATE_ADDR")
 	g.addr = cmp.Or(namedAddr, conf.Admin.Address)
 	g.tokenFile = os.Getenv("QUORATE_TOKEN_FILE")
 	client, err := g.newClient()
 	if err != nil {
-		return admin.Settings{}, err
+		return api.Settings{}, err
 	}
 	client.http.Timeout = time.Second
-	_, _, err = client.roundTrip(ctx, admin.CheckLive.Request(endpoint.None{}))
+	_, _, err = client.roundTrip(ctx, api.CheckLive.Request(endpoint.None{}))
 	if namedAddr == "" && errors.Is(err, syscall.ECONNREFUSED) {
-		return admin.Settings{}, errNoReplica
+		return api.Settings{}, errNoReplica
 	} else if err != nil {
-		return admin.Settings{}, err
+		return api.Settings{}, err
 	}
 	if info, err := os.Stat(file); err != nil || !(info.Mode().IsRegular() || info.IsDir()) {
-		return admin.Settings{}, errors.New("a pipe cannot be read again")
+		return api.Settings{}, errors.New("a pipe cannot be read again")
 	}
 	// Load the file alone, without overrides from the environment or --set.
 	shared, err := loadSharedSettings(file)
 	if err != nil {
-		return admin.Settings{}, err
+		return api.Settings{}, err
 	}
-	_, did, err := settingsChange{admin.SettingsRequest{DryRun: true}}.send(ctx, client, shared.SharedText())
+	_, did, err := settingsChange{api.SettingsRequest{DryRun: true}}.send(ctx, client, shared.SharedText())
 	shared.addPlaces(did.Doubts)
 	return *did, err
 }

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -22,7 +22,7 @@ func writeSettings(t *testing.T, text string) string {
 func TestConfigApplyExplainsAConcurrentChange(t *testing.T) {
 	t.Parallel()
 	s := servertest.Start(t)
-	var first admin.Settings
+	var first api.Settings
 	runAgainst(s, "config apply -o json", writeSettings(t, "shared: {no_context_status: 410}")).decode(t, &first)
 	runAgainst(s, "config apply", writeSettings(t, "shared: {no_context_status: 503}")).want(t, 0)
 	runAgainst(s, fmt.Sprint("config apply --if-index ", first.Index), writeSettings(t, "shared: {no_context_status: 404}")).
@@ -33,7 +33,7 @@ func TestConfigRevertExplainsALostSecret(t *testing.T) {
 	t.Parallel()
 	s := servertest.Start(t)
 	const rule = "shared: {rules: [{path: /a, request_headers: {set: {Authorization: Bearer hush}}}]}"
-	var withSecret admin.Settings
+	var withSecret api.Settings
 	runAgainst(s, "config apply -o json", writeSettings(t, rule)).decode(t, &withSecret)
 	for i := range 10 { // the replica remembers the secrets of this many versions
 		later := fmt.Sprintf("shared: {rules: [{path: /b%d, request_headers: {set: {X-Version: later}}}]}", i)

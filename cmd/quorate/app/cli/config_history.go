@@ -8,11 +8,12 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func configHistoryCommand(g *globals) *cobra.Command {
@@ -29,7 +30,7 @@ func configHistoryCommand(g *globals) *cobra.Command {
 				return usageError{errors.New("--limit must be at least 1")}
 			}
 			g.client.http.Timeout = stateTimeout
-			h, raw, err := admin.GetSettingsHistory.Call(cmd.Context(), g.client, admin.SettingsHistoryRequest{Limit: limit, Diff: diff})
+			h, raw, err := api.GetSettingsHistory.Call(cmd.Context(), g.client, api.SettingsHistoryRequest{Limit: limit, Diff: diff})
 			if err != nil {
 				return fmt.Errorf("config history: %w", err)
 			}
@@ -49,7 +50,7 @@ func configHistoryCommand(g *globals) *cobra.Command {
 	return c
 }
 
-func printSettingsHistory(w io.Writer, h *admin.SettingsHistory, diff bool) {
+func printSettingsHistory(w io.Writer, h *api.SettingsHistory, diff bool) {
 	t := textfmt.Table{Head: []string{"INDEX", "TIME", "BY", "REASON", "CHANGE"}}
 	for _, e := range h.Changes {
 		when := e.Time.Local().Format(time.DateTime)

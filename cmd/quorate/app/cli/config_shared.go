@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -18,7 +18,7 @@ var plainYAMLScalar = regexp.MustCompile(`^[A-Za-z0-9./_-]+$`)
 
 // printClusterSettings fetches and prints the shared settings of the running cluster.
 func (g *globals) printClusterSettings(ctx context.Context, at string) error {
-	var q admin.AtRequest
+	var q api.AtRequest
 	if at != "" {
 		m, err := g.parseMoment(at)
 		if err != nil {
@@ -30,7 +30,7 @@ func (g *globals) printClusterSettings(ctx context.Context, at string) error {
 	if err != nil {
 		return err
 	}
-	all, raw, err := admin.GetSettings.Call(ctx, client, q)
+	all, raw, err := api.GetSettings.Call(ctx, client, q)
 	if err != nil {
 		return fmt.Errorf("config print: %w", err)
 	}
@@ -43,9 +43,9 @@ func (g *globals) printClusterSettings(ctx context.Context, at string) error {
 
 // printShared writes shared settings in the format of a configuration file, omitting default
 // values.
-func printShared(w io.Writer, all *admin.SharedKeys) {
+func printShared(w io.Writer, all *api.SharedKeys) {
 	fmt.Fprintf(w, "# Shared settings of the cluster at index %d. Default values are omitted.\n", all.Index)
-	keys := slices.DeleteFunc(slices.Clone(all.Keys), func(k admin.SharedKey) bool { return k.Value == k.Default })
+	keys := slices.DeleteFunc(slices.Clone(all.Keys), func(k api.SharedKey) bool { return k.Value == k.Default })
 	if len(keys) == 0 {
 		fmt.Fprintln(w, "shared: {}")
 		return

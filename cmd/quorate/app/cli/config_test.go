@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -99,9 +99,9 @@ func TestPrintedSharedSettingsRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := admin.SharedKeys{Index: 9}
+	all := api.SharedKeys{Index: 9}
 	for _, k := range c.Shared.Keys() {
-		all.Keys = append(all.Keys, admin.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, List: k.List, Secrets: k.Name == "shared.rules"})
+		all.Keys = append(all.Keys, api.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, List: k.List, Secrets: k.Name == "shared.rules"})
 	}
 	var text bytes.Buffer
 	printShared(&text, &all)
@@ -115,7 +115,7 @@ func TestPrintedSharedSettingsRoundTrip(t *testing.T) {
 		}
 	}
 	text.Reset()
-	if printShared(&text, &admin.SharedKeys{}); !strings.HasSuffix(text.String(), "\nshared: {}\n") {
+	if printShared(&text, &api.SharedKeys{}); !strings.HasSuffix(text.String(), "\nshared: {}\n") {
 		t.Errorf("%s", &text)
 	}
 }
@@ -132,8 +132,8 @@ func TestConfigCommandsReportTheirEffect(t *testing.T) {
 		}
 	}
 	// A second request would be refused.
-	same := stubs{on(admin.ChangeSettings, "{}", 409)}
-	differs := stubs{on(admin.ChangeSettings, admin.Settings{Changes: []admin.SettingChange{{Key: "shared.voters", From: "3", To: "5"}}}, 409)}
+	same := stubs{on(api.ChangeSettings, "{}", 409)}
+	differs := stubs{on(api.ChangeSettings, api.Settings{Changes: []api.SettingChange{{Key: "shared.voters", From: "3", To: "5"}}}, 409)}
 	const change = "shared.voters   3 -> 5\n"
 	runStubbed(t, []stubbedCommand{
 		{"config check excess.yaml", nil, 2, "...2 contexts exceed shared.limits.contexts_per_worker...\nexcess.yaml: 1 error\n"},
@@ -145,8 +145,8 @@ func TestConfigCommandsReportTheirEffect(t *testing.T) {
 		{"config revert --to 7 --dry-run", differs, 3, change},
 		{"config revert --to 7", same, 0, "No change.\n"},
 		{"config revert --to 7", differs, 1, "\nquorate: config revert: nothing was changed\n  Use --yes to confirm without a terminal\n"},
-		{"config print --cluster --at 7", stubs{on(admin.GetSettings, ifSent("at=7", admin.SharedKeys{Index: 7}))}, 0, "# ... at index 7. ...\nshared: {}\n"},
-		{"config history", stubs{on(admin.GetSettingsHistory, admin.SettingsHistory{Start: &admin.Moment{Index: 7, Time: now}})}, 0,
+		{"config print --cluster --at 7", stubs{on(api.GetSettings, ifSent("at=7", api.SharedKeys{Index: 7}))}, 0, "# ... at index 7. ...\nshared: {}\n"},
+		{"config history", stubs{on(api.GetSettingsHistory, api.SettingsHistory{Start: &api.Moment{Index: 7, Time: now}})}, 0,
 			"... no change of the shared settings.\nEarlier changes are not listed.\nThis replica's history starts at index 7, 2026-11-...\n"},
 	})
 }

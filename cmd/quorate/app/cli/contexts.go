@@ -9,11 +9,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy/route"
-	"github.com/spf13/cobra"
 )
 
 // contextRow describes an application and the workers that serve it.
@@ -26,8 +27,8 @@ type contextRow struct {
 	Requests int64           `json:"requests"`
 	Workers  []contextWorker `json:"workers"`
 
-	Outage   *admin.Outage   `json:"outage,omitempty"`
-	Shortage *admin.Shortage `json:"shortage,omitempty"`
+	Outage   *api.Outage   `json:"outage,omitempty"`
+	Shortage *api.Shortage `json:"shortage,omitempty"`
 
 	hosts string // the aliases in human-readable form
 }
@@ -79,7 +80,7 @@ func contextsCommand(g *globals) *cobra.Command {
 
 // applicationsOf groups the contexts of workers into applications. An application is identified by
 // its path, aliases and balancer.
-func applicationsOf(workers []admin.Worker) []*contextRow {
+func applicationsOf(workers []api.Worker) []*contextRow {
 	rows := []*contextRow{}
 	byKey := map[string]*contextRow{}
 	for _, w := range workers {

@@ -8,15 +8,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 // withOutages adds the outages and shortages of list to the matching rows, and adds a row for each
 // application that has no worker.
-func withOutages(rows []*contextRow, list *admin.Workers) []*contextRow {
+func withOutages(rows []*contextRow, list *api.Workers) []*contextRow {
 	type pathOnHost struct{ path, host string } // host is in lower case, or "" for any host
 	index := map[pathOnHost][]*contextRow{}
 	addToIndex := func(r *contextRow) {
@@ -30,7 +31,7 @@ func withOutages(rows []*contextRow, list *admin.Workers) []*contextRow {
 			addToIndex(r)
 		}
 	}
-	rowFor := func(path, balancer string, c admin.Context) *contextRow {
+	rowFor := func(path, balancer string, c api.Context) *contextRow {
 		at := pathOnHost{path: path}
 		if len(c.Aliases) > 0 {
 			at.host = strings.ToLower(c.Aliases[0])
@@ -46,10 +47,10 @@ func withOutages(rows []*contextRow, list *admin.Workers) []*contextRow {
 		return row
 	}
 	for i, o := range list.Outages {
-		rowFor(o.Context, o.Balancer, admin.Context{Path: o.Context, Aliases: o.Aliases, More: o.More}).Outage = &list.Outages[i]
+		rowFor(o.Context, o.Balancer, api.Context{Path: o.Context, Aliases: o.Aliases, More: o.More}).Outage = &list.Outages[i]
 	}
 	for i, s := range list.Shortages {
-		rowFor(s.Context, s.Balancer, admin.Context{Aliases: s.Hosts}).Shortage = &list.Shortages[i]
+		rowFor(s.Context, s.Balancer, api.Context{Aliases: s.Hosts}).Shortage = &list.Shortages[i]
 	}
 	slices.SortStableFunc(rows, func(a, b *contextRow) int { return textfmt.Natural(a.Path, b.Path) })
 	return rows
@@ -66,7 +67,7 @@ func addOutageNotes(t *textfmt.Table, r *contextRow) {
 }
 
 // printOutages prints one line for each outage and shortage of a past state.
-func printOutages(w io.Writer, list *admin.Workers) {
+func printOutages(w io.Writer, list *api.Workers) {
 	for _, o := range list.Outages {
 		fmt.Fprintf(w, "%s on %s has an outage: %s\n", o.Context, o.Aliases[0], o.Why)
 	}
@@ -113,7 +114,7 @@ the next shorter context path.`,
 			if err := splitSelector(&target.Path, &target.Alias); err != nil {
 				return usageError{err}
 			}
-			done, raw, err := admin.ForgetOutage.Call(cmd.Context(), g.client, admin.ForgetOutageRequest{Context: target.Path, Alias: target.Alias, Reason: target.Reason})
+			done, raw, err := api.ForgetOutage.Call(cmd.Context(), g.client, api.ForgetOutageRequest{Context: target.Path, Alias: target.Alias, Reason: target.Reason})
 			if err != nil {
 				return fmt.Errorf("contexts forget: %w", err)
 			}

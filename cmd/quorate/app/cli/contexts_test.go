@@ -5,19 +5,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/test/golden"
 )
 
 func TestContextsText(t *testing.T) {
-	on := func(path, effective string, hold *admin.Hold, obstacles eligibility.Obstacles) admin.Context {
-		return admin.Context{Path: path, Aliases: []string{"localhost"}, Status: "ENABLED", Effective: effective, Hold: hold, Obstacles: obstacles, Requests: 2}
+	on := func(path, effective string, hold *api.Hold, obstacles eligibility.Obstacles) api.Context {
+		return api.Context{Path: path, Aliases: []string{"localhost"}, Status: "ENABLED", Effective: effective, Hold: hold, Obstacles: obstacles, Requests: 2}
 	}
-	workers := []admin.Worker{
-		{Route: "app-10", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []admin.Context{on("/shop", "ENABLED", nil, 0), on("/api", "STOPPED", nil, eligibility.Stopped)}},
-		{Route: "app-2", Balancer: "mycluster", Why: `by ops 4m ago ("kernel update"): no new sessions; 2 requests in flight`, Contexts: []admin.Context{on("/shop", "DISABLED", nil, eligibility.Drained)}},
-		{Route: "app-3", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []admin.Context{on("/api", "DISABLED", &admin.Hold{Mode: "drain", By: "ops"}, eligibility.Drained)}},
+	workers := []api.Worker{
+		{Route: "app-10", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []api.Context{on("/shop", "ENABLED", nil, 0), on("/api", "STOPPED", nil, eligibility.Stopped)}},
+		{Route: "app-2", Balancer: "mycluster", Why: `by ops 4m ago ("kernel update"): no new sessions; 2 requests in flight`, Contexts: []api.Context{on("/shop", "DISABLED", nil, eligibility.Drained)}},
+		{Route: "app-3", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []api.Context{on("/api", "DISABLED", &api.Hold{Mode: "drain", By: "ops"}, eligibility.Drained)}},
 	}
 	var b bytes.Buffer
 	printContexts(&b, applicationsOf(workers))
@@ -28,26 +28,26 @@ func TestContextsText(t *testing.T) {
 }
 
 func TestContextsExcludeUnhealthyWorkers(t *testing.T) {
-	ignored := &admin.ContextHealth{State: "failing", Reason: "status 503", AllFailing: true}
-	failing := &admin.ContextHealth{State: "failing", Reason: "status 503"}
+	ignored := &api.ContextHealth{State: "failing", Reason: "status 503", AllFailing: true}
+	failing := &api.ContextHealth{State: "failing", Reason: "status 503"}
 	for _, x := range []struct {
-		a, b   *admin.ContextHealth
+		a, b   *api.ContextHealth
 		usable int
 		note   string
 	}{
 		{failing, nil, 1, "a: fails its health check: status 503"},
-		{&admin.ContextHealth{State: "ejected", Reason: "errors"}, nil, 1, "a: is ejected: errors"},
-		{&admin.ContextHealth{State: "outlier", Reason: "errors", Available: true}, nil, 2, "a: is an outlier: errors"},
+		{&api.ContextHealth{State: "ejected", Reason: "errors"}, nil, 1, "a: is ejected: errors"},
+		{&api.ContextHealth{State: "outlier", Reason: "errors", Available: true}, nil, 2, "a: is an outlier: errors"},
 		{ignored, ignored, 2, "b: fails its health check: status 503"},
 	} {
-		worker := func(name string, h *admin.ContextHealth) admin.Worker {
-			shop := admin.Context{Path: "/shop", Effective: "ENABLED", Health: h}
+		worker := func(name string, h *api.ContextHealth) api.Worker {
+			shop := api.Context{Path: "/shop", Effective: "ENABLED", Health: h}
 			if h != nil {
 				shop.Obstacles = eligibility.OfHealth(h.State, h.AllFailing)
 			}
-			return admin.Worker{Route: name, Status: "up", Usable: true, Contexts: []admin.Context{shop}}
+			return api.Worker{Route: name, Status: "up", Usable: true, Contexts: []api.Context{shop}}
 		}
-		rows := applicationsOf([]admin.Worker{worker("a", x.a), worker("b", x.b)})
+		rows := applicationsOf([]api.Worker{worker("a", x.a), worker("b", x.b)})
 		var b strings.Builder
 		printContexts(&b, rows)
 		if rows[0].Usable != x.usable || !strings.Contains(b.String(), x.note) {

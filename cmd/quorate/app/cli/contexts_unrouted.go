@@ -6,19 +6,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // An unroutedRow is a context that is not routed, with the workers of one balancer that have it.
 type unroutedRow struct {
-	admin.Unrouted
+	api.Unrouted
 	Balancer string   `json:"balancer"`
 	Workers  []string `json:"workers"`
 }
 
 // groupUnrouted combines the equal items of Worker.Unrouted, and sorts them by path.
-func groupUnrouted(workers []admin.Worker) (groups []unroutedRow) {
+func groupUnrouted(workers []api.Worker) (groups []unroutedRow) {
 	type key struct{ path, aliases, balancer string }
 	positions := map[key]int{}
 	for _, w := range workers {
@@ -37,9 +37,9 @@ func groupUnrouted(workers []admin.Worker) (groups []unroutedRow) {
 }
 
 // withoutDisplaced removes the contexts that only printUnrouted lists. It modifies its argument.
-func withoutDisplaced(workers []admin.Worker) []admin.Worker {
+func withoutDisplaced(workers []api.Worker) []api.Worker {
 	for i := range workers {
-		workers[i].Contexts = slices.DeleteFunc(workers[i].Contexts, func(c admin.Context) bool { return c.Displaced })
+		workers[i].Contexts = slices.DeleteFunc(workers[i].Contexts, func(c api.Context) bool { return c.Displaced })
 	}
 	return workers
 }
@@ -52,7 +52,7 @@ func printUnrouted(w io.Writer, groups []unroutedRow) {
 	fmt.Fprintln(w)
 	t := &textfmt.Table{Head: []string{"NOT ROUTED", "ALIASES", "BALANCER", "WORKERS"}}
 	for _, g := range groups {
-		t.Add(g.Path, (&admin.Context{Aliases: g.Aliases}).Hosts(), g.Balancer, textfmt.Some(g.Workers, 3))
+		t.Add(g.Path, (&api.Context{Aliases: g.Aliases}).Hosts(), g.Balancer, textfmt.Some(g.Workers, 3))
 		t.Note(g.Why)
 	}
 	t.Print(w)

@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestUnroutedContextIsListedOncePerBalancer(t *testing.T) {
-	welcome := []admin.Unrouted{{Path: "/", Aliases: []string{"localhost"}, Why: "the reason"}}
+	welcome := []api.Unrouted{{Path: "/", Aliases: []string{"localhost"}, Why: "the reason"}}
 	var b strings.Builder
-	printUnrouted(&b, groupUnrouted([]admin.Worker{
+	printUnrouted(&b, groupUnrouted([]api.Worker{
 		{Route: "a-1", Balancer: "a", Unrouted: welcome},
 		{Route: "a-2", Balancer: "a", Unrouted: welcome},
 		{Route: "b-1", Balancer: "b", Unrouted: welcome},
@@ -22,7 +22,7 @@ func TestUnroutedContextIsListedOncePerBalancer(t *testing.T) {
 
 func TestJSONHasUnroutedContextsOnlyIfThereAreAny(t *testing.T) {
 	worker := shopWorker("w1")
-	worker.Unrouted = []admin.Unrouted{{Path: "/welcome"}}
+	worker.Unrouted = []api.Unrouted{{Path: "/welcome"}}
 	runStubbed(t, []stubbedCommand{
 		{"contexts -o json", stubs{listing()}, 0, `{"contexts":[],"index":0}` + "\n"},
 		{"contexts -o json", stubs{listing(worker)}, 0, `{"contexts":[..."/shop"...],"index":0,"unrouted":[..."/welcome"...]}` + "\n"},

@@ -12,13 +12,14 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 )
 
 func demoCommand(g *globals) *cobra.Command {
@@ -213,7 +214,7 @@ func (d *demo) runWorker(ctx context.Context, conf localcluster.WorkerConfig) er
 }
 
 // replicaStatus requests the status of r with a short timeout, because r may be dead or suspended.
-func replicaStatus(ctx context.Context, r *localcluster.Replica) (*admin.Status, error) {
+func replicaStatus(ctx context.Context, r *localcluster.Replica) (*api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return r.Status(ctx)
@@ -259,13 +260,13 @@ func (d *demo) waitUntilReady(ctx context.Context) error {
 // of an earlier run as they are. In a replica's configuration, the setting would conflict with the user's changes.
 func (d *demo) setSessionTimeout(ctx context.Context) error {
 	replica := d.cluster.Replicas[0]
-	settings, _, err := admin.GetSettings.Call(ctx, replica, admin.AtRequest{})
-	isSet := func(k admin.SharedKey) bool { return k.Key == "shared.applications" && k.Value != k.Default }
+	settings, _, err := api.GetSettings.Call(ctx, replica, api.AtRequest{})
+	isSet := func(k api.SharedKey) bool { return k.Key == "shared.applications" && k.Value != k.Default }
 	if err != nil || slices.ContainsFunc(settings.Keys, isSet) {
 		return err
 	}
 	const timeouts = "shared: {applications: [{context: /shop, session_timeout: 1m}, {context: /api, session_timeout: 1m}]}"
-	_, _, err = admin.ChangeSettings.Call(ctx, replica, admin.SettingsRequest{Configuration: []byte(timeouts)})
+	_, _, err = api.ChangeSettings.Call(ctx, replica, api.SettingsRequest{Configuration: []byte(timeouts)})
 	return err
 }
 

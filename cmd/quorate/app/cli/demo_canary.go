@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -24,8 +24,8 @@ type demoCanary struct {
 }
 
 // follow starts or stops the worker to match the rollouts.
-func (c *demoCanary) follow(d *demo, rollouts []admin.Rollout) {
-	if !slices.ContainsFunc(rollouts, func(r admin.Rollout) bool { return r.Context == "/shop" && r.Target == canaryDomain }) {
+func (c *demoCanary) follow(d *demo, rollouts []api.Rollout) {
+	if !slices.ContainsFunc(rollouts, func(r api.Rollout) bool { return r.Context == "/shop" && r.Target == canaryDomain }) {
 		c.end()
 		return
 	} else if c.stop != nil {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/test/servertest"
@@ -277,7 +278,7 @@ func TestDeployTokenReadsWhatViewCan(t *testing.T) {
 	c := startTeamCluster(t)
 	for name, route := range describedRoutes(t, c.Server) {
 		path, isQuery := strings.CutPrefix(name, "GET ")
-		if !isQuery || path == admin.RunDoctor.Path { // its checks take long
+		if !isQuery || path == api.RunDoctor.Path { // its checks take long
 			continue
 		}
 		got := c.shop.call(t, "HEAD "+routeWildcard.ReplaceAllString(path, "billing-1"), "")
@@ -324,7 +325,7 @@ func (c *teamCluster) wantAuthor(t *testing.T, ops ...string) {
 	for _, op := range ops {
 		output := c.shop.run("events --since 1h -o json --op "+op).want(t, 0, `"op":"`+op+`"`).stdout
 		for line := range strings.Lines(output) {
-			var e admin.Event
+			var e api.Event
 			if err := json.Unmarshal([]byte(line), &e); err != nil || (e.Source != "cli:shop-ci" && e.Source != "system") {
 				t.Errorf("the history has %s (%v)", line, err)
 			}

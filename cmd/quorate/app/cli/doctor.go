@@ -8,13 +8,14 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/doctor"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func doctorCommand(g *globals) *cobra.Command {
@@ -39,7 +40,7 @@ It omits key, token and secret files, and masks the secrets in rules.`,
 				return err
 			}
 			if g.output == "json" {
-				err = json.NewEncoder(g.stdout).Encode(admin.Findings{Findings: findings})
+				err = json.NewEncoder(g.stdout).Encode(api.Findings{Findings: findings})
 			} else {
 				printFindings(g.stdout, findings, g.colourMode())
 			}
@@ -60,14 +61,14 @@ It omits key, token and secret files, and masks the secrets in rules.`,
 
 // runChecks asks the replica to run its checks. If no replica is listening, it checks the local
 // host itself.
-func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
+func (g *globals) runChecks(ctx context.Context) ([]api.Finding, error) {
 	g.client.http.Timeout = doctor.Timeout
 	p := textfmt.NewProgress(g.stderr)
 	if g.stderrTerminal() {
 		p.Say("running checks, which can take up to %s", textfmt.Duration(doctor.Timeout))
 	}
 	defer p.End()
-	all, _, err := admin.RunDoctor.Call(ctx, g.client, endpoint.None{})
+	all, _, err := api.RunDoctor.Call(ctx, g.client, endpoint.None{})
 	if !oserr.Is(err, syscall.ECONNREFUSED) {
 		return all.Findings, err
 	}
@@ -75,13 +76,13 @@ func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	noReplica := admin.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", g.client.addr)}
-	return append([]admin.Finding{noReplica}, doctor.ExamineHost(ctx, conf)...), nil
+	noReplica := api.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", g.client.addr)}
+	return append([]api.Finding{noReplica}, doctor.ExamineHost(ctx, conf)...), nil
 }
 
 func (g *globals) fetchBundle(ctx context.Context, file string) error {
 	g.client.http.Timeout = doctor.Timeout
-	raw, err := g.client.Do(ctx, admin.GetBundle.Request(endpoint.None{}))
+	raw, err := g.client.Do(ctx, api.GetBundle.Request(endpoint.None{}))
 	if err != nil {
 		return fmt.Errorf("bundle: %w", err)
 	}
@@ -92,7 +93,7 @@ func (g *globals) fetchBundle(ctx context.Context, file string) error {
 	return nil
 }
 
-func countFindings(findings []admin.Finding, result string) (n int) {
+func countFindings(findings []api.Finding, result string) (n int) {
 	for _, f := range findings {
 		if f.Result == result {
 			n++
@@ -101,7 +102,7 @@ func countFindings(findings []admin.Finding, result string) (n int) {
 	return n
 }
 
-func printFindings(w io.Writer, findings []admin.Finding, c textfmt.Colour) {
+func printFindings(w io.Writer, findings []api.Finding, c textfmt.Colour) {
 	for _, f := range findings {
 		mark := fmt.Sprintf("%-4s", f.Result)
 		switch f.Result {

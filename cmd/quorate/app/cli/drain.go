@@ -11,11 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 // drainer holds the flags and state of the drain command.
@@ -89,13 +90,13 @@ func (d *drainer) checkDurations(c *cobra.Command, timeout string) error {
 		return usageError{errors.New("--idle must not be negative, and --" + timeout + " must be positive")}
 	}
 	if d.idleGiven {
-		d.IdleSeconds = max(d.idle.Seconds(), admin.NoIdle)
+		d.IdleSeconds = max(d.idle.Seconds(), api.NoIdle)
 	}
 	return nil
 }
 
 // limits returns the required idle time and the maximum time to wait. Both can change during the drain.
-func (d *drainer) limits(now admin.Drain) (idle, timeout time.Duration) {
+func (d *drainer) limits(now api.Drain) (idle, timeout time.Duration) {
 	idle = now.RequiredIdle()
 	if _, isStored := now.Hold.StoredIdle(); d.idleGiven && !isStored { // as for a hold
 		idle = d.idle
@@ -104,7 +105,7 @@ func (d *drainer) limits(now admin.Drain) (idle, timeout time.Duration) {
 }
 
 // sessionSuffix returns the session count as the continuation of a sentence, or "" if there is none.
-func sessionSuffix(now admin.Drain) string {
+func sessionSuffix(now api.Drain) string {
 	if now.Sessions == nil {
 		return ""
 	}
@@ -174,7 +175,7 @@ func (d *drainer) commandForAll(name string) textfmt.CommandLine {
 
 // findRemainingHold returns a hold that covers the whole target despite its drain, or nil. The response to the
 // drain has only the target's own drain or hold.
-func (d *drainer) findRemainingHold(ctx context.Context) (hold *admin.Hold) {
+func (d *drainer) findRemainingHold(ctx context.Context) (hold *api.Hold) {
 	if d.Path == "" {
 		return nil // a worker has only one drain or hold
 	}
@@ -182,7 +183,7 @@ func (d *drainer) findRemainingHold(ctx context.Context) (hold *admin.Hold) {
 	if err != nil {
 		return nil // the drain itself has succeeded
 	}
-	isHeld := func(h *admin.Hold) bool { return h != nil && h.Mode == fsm.HoldAll.String() }
+	isHeld := func(h *api.Hold) bool { return h != nil && h.Mode == fsm.HoldAll.String() }
 	for _, w := range list.Workers {
 		if d.worker != "" && w.Route != d.worker {
 			continue
@@ -213,7 +214,7 @@ type startedDrain struct {
 	drainer
 	began time.Time
 	raw   []byte // nil if the worker has unregistered
-	now   admin.Drain
+	now   api.Drain
 }
 
 // finishTogether waits until all drains are complete at the same time, and prints the results. A worker
@@ -240,7 +241,7 @@ func finishTogether(ctx context.Context, drains []*startedDrain) (err error) {
 	return nil
 }
 
-func (d *drainer) printSessionWarning(now admin.Drain) {
+func (d *drainer) printSessionWarning(now api.Drain) {
 	idle, _ := d.limits(now)
 	if warning := now.SessionWarning(idle); warning != "" {
 		fmt.Fprintf(d.g.stderr, "Note: %s.\n", textfmt.Plain(warning))
@@ -248,9 +249,9 @@ func (d *drainer) printSessionWarning(now admin.Drain) {
 }
 
 // explainLongWait says once why a drain takes longer than one without sessions, unless the user has asked for that.
-func (d *drainer) explainLongWait(p *textfmt.Progress, now admin.Drain) {
+func (d *drainer) explainLongWait(p *textfmt.Progress, now api.Drain) {
 	idle, _ := d.limits(now)
-	if d.explained || idle <= admin.DrainedAfter || (d.idleGiven && idle == d.idle) {
+	if d.explained || idle <= api.DrainedAfter || (d.idleGiven && idle == d.idle) {
 		return
 	}
 	advice := "set session_timeout in shared.applications, or use --idle"
@@ -298,13 +299,13 @@ var errNotDrained = errors.New("not drained")
 // waitUntilDrained polls every second until the worker is drained, and returns the last response,
 // which it also decodes into now. It keeps polling after an error, because the drain continues
 // regardless. It returns nil, nil if the worker has unregistered.
-func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []byte, now *admin.Drain) ([]byte, error) {
+func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []byte, now *api.Drain) ([]byte, error) {
 	p := textfmt.NewProgress(d.g.stderr)
 	defer p.End()
 	missing := now.Unconfirmed
 	var err error
 	poll := func() {
-		var next admin.Drain
+		var next api.Drain
 		next, raw, err = d.progress(ctx, d.g)
 		if err != nil {
 			return
@@ -365,7 +366,7 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 }
 
 // describeClients returns further lines that name the clients that keep a drain waiting, or "".
-func describeClients(now admin.Drain, idle time.Duration) (line string) {
+func describeClients(now api.Drain, idle time.Duration) (line string) {
 	for i, c := range now.ActiveClients(idle) {
 		if i == 0 {
 			line = "\nStill used by:"
@@ -375,7 +376,7 @@ func describeClients(now admin.Drain, idle time.Duration) (line string) {
 	return line
 }
 
-func (d *drainer) describeProgress(now admin.Drain, err error) string {
+func (d *drainer) describeProgress(now api.Drain, err error) string {
 	switch {
 	case err != nil:
 		return err.Error()
@@ -389,7 +390,7 @@ func (d *drainer) describeProgress(now admin.Drain, err error) string {
 }
 
 // workerStopAdvice returns a sentence on whether a draining or held worker can be stopped now.
-func workerStopAdvice(now admin.Drain) string {
+func workerStopAdvice(now api.Drain) string {
 	idle := time.Duration(now.Idle * float64(time.Second))
 	switch {
 	case len(now.Unconfirmed) > 0:

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -24,7 +24,7 @@ func addShop(t *testing.T, s *servertest.Server) {
 
 func wantDrainedAfter(t *testing.T, s *servertest.Server, command string, seconds float64) {
 	t.Helper()
-	var d admin.Drain
+	var d api.Drain
 	runAgainst(s, command+" --no-wait -o json").decode(t, &d)
 	if d.DrainedAfter != seconds {
 		t.Errorf("%s is complete after %v idle seconds, want %v", command, d.DrainedAfter, seconds)

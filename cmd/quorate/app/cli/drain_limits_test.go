@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestDrainLimits(t *testing.T) {
-	halfHour := &admin.DrainSessions{Timeout: 1800}
+	halfHour := &api.DrainSessions{Timeout: 1800}
 	for _, c := range []struct {
 		flags         drainer
-		sessions      *admin.DrainSessions
+		sessions      *api.DrainSessions
 		idle, timeout time.Duration
 	}{
 		{drainer{}, nil, time.Minute, 30 * time.Minute},
@@ -20,7 +20,7 @@ func TestDrainLimits(t *testing.T) {
 		{drainer{idleGiven: true, idle: time.Hour}, nil, time.Hour, 4 * time.Hour},
 		{drainer{timeout: time.Second}, halfHour, 30 * time.Minute, time.Second},
 	} {
-		if idle, timeout := c.flags.limits(admin.Drain{Sessions: c.sessions}); idle != c.idle || timeout != c.timeout {
+		if idle, timeout := c.flags.limits(api.Drain{Sessions: c.sessions}); idle != c.idle || timeout != c.timeout {
 			t.Errorf("%+v: got %s and %s", c, idle, timeout)
 		}
 	}

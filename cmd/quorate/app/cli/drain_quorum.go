@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // warnAboutQuorum says what must change before the replicas of a zone can be stopped, if anything.
 func (g *globals) warnAboutQuorum(ctx context.Context, zone string) {
-	s, _, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})
+	s, _, err := api.GetStatus.Call(ctx, g.client, api.AtRequest{})
 	if err != nil {
 		g.printWarning("cannot tell whether the replicas of " + zone + " can be stopped: " + err.Error())
 		return
@@ -32,9 +32,9 @@ func (g *globals) warnAboutQuorum(ctx context.Context, zone string) {
 
 // adviseOnStoppingZone returns a warning if the cluster has no quorum without the replicas of a zone.
 // If a change of the voters helps, it also returns the lines that describe that change.
-func adviseOnStoppingZone(s *admin.Status, zone string) (warning string, steps []string) {
+func adviseOnStoppingZone(s *api.Status, zone string) (warning string, steps []string) {
 	var inside, remaining, failed []string // remaining and failed are the voters outside the zone
-	var successor *admin.Replica           // the best replica outside the zone to be the only voter
+	var successor *api.Replica             // the best replica outside the zone to be the only voter
 	for _, r := range s.Replicas {
 		switch {
 		case r.Zone == zone:
@@ -83,9 +83,9 @@ func adviseOnStoppingZone(s *admin.Status, zone string) (warning string, steps [
 
 // warningFromStatus returns a warning if the status does not expect the quorum to survive without a zone.
 // Unlike a count of the voters, it considers broken links, failing disks and voters without a zone.
-func warningFromStatus(z *admin.Zones, zone string) string {
-	if z == nil || !slices.ContainsFunc(z.List, func(row admin.Zone) bool {
-		return row.Name == zone && row.Replicas != nil && row.Replicas.QuorumWithout != admin.QuorumKept
+func warningFromStatus(z *api.Zones, zone string) string {
+	if z == nil || !slices.ContainsFunc(z.List, func(row api.Zone) bool {
+		return row.Name == zone && row.Replicas != nil && row.Replicas.QuorumWithout != api.QuorumKept
 	}) {
 		return ""
 	}
@@ -94,8 +94,8 @@ func warningFromStatus(z *admin.Zones, zone string) string {
 
 // votersWithoutZone returns a value of shared.voters with which the quorum does not depend on a zone.
 // It returns the largest value that is certain to work, other than the current one, or else 1.
-func votersWithoutZone(s *admin.Status, zone string) int {
-	if slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Voter && !r.Reachable }) {
+func votersWithoutZone(s *api.Status, zone string) int {
+	if slices.ContainsFunc(s.Replicas, func(r api.Replica) bool { return r.Voter && !r.Reachable }) {
 		return 1 // the leader spreads the voters only while all of them work
 	}
 	for _, voters := range []int{7, 5, 3} {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestDrainOfSeveralWorkersNeedsAllIdleAtOnce(t *testing.T) {
@@ -43,15 +43,15 @@ func TestDrainOfSeveralWorkersNeedsAllIdleAtOnce(t *testing.T) {
 }
 
 func TestDrainFailsIfItsHoldIsRefused(t *testing.T) {
-	idle := admin.Drain{Hold: &admin.Hold{Mode: "drain"}, Idle: 120}
+	idle := api.Drain{Hold: &api.Hold{Mode: "drain"}, Idle: 120}
 	runStubbed(t, []stubbedCommand{
-		{"drain w1 --then hold", stubs{on(admin.DrainWorker, idle), on(admin.GetWorkerDrain, idle)}, 1, "quorate: hold: lb1: refused\n"},
+		{"drain w1 --then hold", stubs{on(api.DrainWorker, idle), on(api.GetWorkerDrain, idle)}, 1, "quorate: hold: lb1: refused\n"},
 	})
 }
 
 func TestDrainOfAnApplicationNoticesANewPartition(t *testing.T) {
-	g, _ := stubs{on(admin.GetApplicationDrain, admin.Drain{Hold: new(admin.Hold), Idle: 120, Partitioned: []string{"lb2"}})}.connect()
+	g, _ := stubs{on(api.GetApplicationDrain, api.Drain{Hold: new(api.Hold), Idle: 120, Partitioned: []string{"lb2"}})}.connect()
 	d := drainer{holdTarget: holdTarget{Path: "/shop"}, g: g}
-	_, err := d.waitUntilDrained(t.Context(), time.Now().Add(-time.Hour), nil, new(admin.Drain))
+	_, err := d.waitUntilDrained(t.Context(), time.Now().Add(-time.Hour), nil, new(api.Drain))
 	wantText(t, err, "drain /shop on all workers: not drained after 30m: lb2 may be partitioned and still send requests")
 }

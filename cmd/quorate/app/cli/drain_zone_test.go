@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -54,7 +54,7 @@ func TestZoneSelectsItsWorkers(t *testing.T) {
 	stop["w2"]()
 	runAgainst(s, "release --zone dc1").want(t, 0, "w1 released", "w2 released")
 	wantHolds(t, s, "w", "w4")
-	var list admin.Workers
+	var list api.Workers
 	runAgainst(s, "workers -o json").decode(t, &list)
 	if w := list.Workers[0]; w.Route != "w1" || w.SlowStart["/shop"] == 0 {
 		t.Errorf("%s has the slow start %v, want one for w1", w.Route, w.SlowStart)
@@ -118,7 +118,7 @@ func TestZoneIsUnknownWithoutZones(t *testing.T) {
 func TestReleaseOfAZoneNamesAwayWorkersWithoutOne(t *testing.T) {
 	var stderr strings.Builder
 	target := holdTarget{group: workerGroup{zone: "dc1"}}
-	names := target.selectAway(&globals{stderr: &stderr}, []admin.Away{{Route: "w1", Zone: "dc1"}, {Route: "w2", Zone: "dc2"}, {Route: "w3"}}, nil)
+	names := target.selectAway(&globals{stderr: &stderr}, []api.Away{{Route: "w1", Zone: "dc1"}, {Route: "w2", Zone: "dc2"}, {Route: "w3"}}, nil)
 	if fmt.Sprint(names) != "[w1]" || !strings.Contains(stderr.String(), "no known zone: w3.") {
 		t.Errorf("selected %q, with the warning %q", names, &stderr)
 	}
@@ -126,10 +126,10 @@ func TestReleaseOfAZoneNamesAwayWorkersWithoutOne(t *testing.T) {
 
 // statusOfLayout returns a status with one replica for each word, named from lb1. A word is a zone, or
 // "-" for none, followed by L for the leader, V for another voter, and ! if the replica is unreachable.
-func statusOfLayout(layout string) *admin.Status {
-	s := new(admin.Status)
+func statusOfLayout(layout string) *api.Status {
+	s := new(api.Status)
 	for i, word := range strings.Fields(layout) {
-		r := admin.Replica{Name: fmt.Sprint("lb", i+1), Zone: strings.Trim(word, "-LV!"), Voter: strings.ContainsAny(word, "LV"), Reachable: !strings.Contains(word, "!")}
+		r := api.Replica{Name: fmt.Sprint("lb", i+1), Zone: strings.Trim(word, "-LV!"), Voter: strings.ContainsAny(word, "LV"), Reachable: !strings.Contains(word, "!")}
 		if strings.Contains(word, "L") {
 			r.Role = "leader"
 		}
@@ -203,9 +203,9 @@ func TestStatusWaitsForTheDemotionOfSurplusVoters(t *testing.T) {
 
 // The status also knows about broken links, failing disks and voters without a zone.
 func TestAdviceAgreesWithTheStatus(t *testing.T) {
-	for outcome, layout := range map[string]string{admin.QuorumLost: "aL bV cV", admin.QuorumUnknown: "aL bV -V"} {
+	for outcome, layout := range map[string]string{api.QuorumLost: "aL bV cV", api.QuorumUnknown: "aL bV -V"} {
 		s := statusOfLayout(layout)
-		s.Zones = &admin.Zones{List: []admin.Zone{{Name: "a", Replicas: &admin.ZoneReplicas{QuorumWithout: outcome}}}}
+		s.Zones = &api.Zones{List: []api.Zone{{Name: "a", Replicas: &api.ZoneReplicas{QuorumWithout: outcome}}}}
 		if warning, _ := adviseOnStoppingZone(s, "a"); warning == "" {
 			t.Errorf("%s: no warning, although the quorum without the zone is %s", layout, outcome)
 		}
@@ -215,7 +215,7 @@ func TestAdviceAgreesWithTheStatus(t *testing.T) {
 func TestQuorumWarningNeedsAStatusWithALeader(t *testing.T) {
 	led, workersOnly := statusOfLayout("aL b"), sampleStatus()
 	led.Cluster.Leader = "lb1"
-	workersOnly.Zones = &admin.Zones{List: []admin.Zone{{Name: "a"}}}
+	workersOnly.Zones = &api.Zones{List: []api.Zone{{Name: "a"}}}
 	for _, c := range []struct {
 		status any
 		want   string
@@ -225,7 +225,7 @@ func TestQuorumWarningNeedsAStatusWithALeader(t *testing.T) {
 		{workersOnly, ""},
 		{led, "... would lose the quorum...\nBefore you stop them, run:\n  quorate replicas transfer lb2\n  quorate status --wait 60s\n"},
 	} {
-		g, output := stubs{on(admin.GetStatus, c.status)}.connect()
+		g, output := stubs{on(api.GetStatus, c.status)}.connect()
 		g.warnAboutQuorum(t.Context(), "a")
 		wantText(t, output, c.want)
 	}
@@ -233,17 +233,17 @@ func TestQuorumWarningNeedsAStatusWithALeader(t *testing.T) {
 
 func TestGroupSelectsOnlyTheWorkersOfTheApplication(t *testing.T) {
 	declared := func(value string) stub {
-		return on(admin.GetSettings, admin.SharedKeys{Keys: []admin.SharedKey{{Key: "shared.zones", Value: value}}})
+		return on(api.GetSettings, api.SharedKeys{Keys: []api.SharedKey{{Key: "shared.zones", Value: value}}})
 	}
 	dc1, member := declared("- name: dc1"), shopWorker("w1", "a.example")
 	member.Zone = "dc1"
-	member.Contexts[0].Hold = &admin.Hold{Mode: "drain"}
-	list := admin.Workers{Workers: []admin.Worker{member, {Route: "w2", Domain: "green"}, {Route: "w3", Zone: "dc1"}}}
-	workers := on(admin.ListWorkers, list)
-	holds := on(admin.GetStatus, admin.Status{Workers: admin.WorkerSums{Holds: []admin.Intent{{Route: "w1", Context: "/shop"}, {Route: "w3", Context: "/api"}}}})
+	member.Contexts[0].Hold = &api.Hold{Mode: "drain"}
+	list := api.Workers{Workers: []api.Worker{member, {Route: "w2", Domain: "green"}, {Route: "w3", Zone: "dc1"}}}
+	workers := on(api.ListWorkers, list)
+	holds := on(api.GetStatus, api.Status{Workers: api.WorkerSums{Holds: []api.Intent{{Route: "w1", Context: "/shop"}, {Route: "w3", Context: "/api"}}}})
 	runStubbed(t, []stubbedCommand{
 		{"drain --zone dc1", stubs{declared("[")}, 1, "quorate: shared.zones: ...\n"},
-		{"drain --zone dc1 --context /shop", stubs{dc1, on(admin.ListWorkers, list, 503)}, 1, "quorate: lb1: refused\n"},
+		{"drain --zone dc1 --context /shop", stubs{dc1, on(api.ListWorkers, list, 503)}, 1, "quorate: lb1: refused\n"},
 		{"release --zone dc1 --context /shop", stubs{dc1, workers}, 1, "quorate: lb1: refused\n"},
 		{"release --zone dc1 --context b.example/shop", stubs{dc1, workers, holds}, 1, "quorate: no worker has \"b.example/shop\"...\n"},
 		{"release --domain blue --context /shop", stubs{workers, holds}, 1, "quorate: --domain: no worker of /shop is in the domain \"blue\"; none has a domain\n"},
@@ -253,16 +253,16 @@ func TestGroupSelectsOnlyTheWorkersOfTheApplication(t *testing.T) {
 func TestGroupIncludesAwayWorkersWithOtherHolds(t *testing.T) {
 	var stderr strings.Builder
 	g := &globals{stderr: &stderr}
-	away := []admin.Away{{Route: "w1", Context: "/api", Domain: "blue", Zone: "dc1"}, {Route: "w2"}}
+	away := []api.Away{{Route: "w1", Context: "/api", Domain: "blue", Zone: "dc1"}, {Route: "w2"}}
 	wantText(t, (&holdTarget{group: workerGroup{domain: "blue"}, Path: "/shop"}).selectAway(g, away, nil), "[w1]")
 	wantText(t, (&holdTarget{group: workerGroup{zone: "dc1"}}).selectAway(g, away[:1], nil), "[w1]")
 	wantText(t, &stderr, "")
 }
 
 func TestDrainOfASiteSkipsOnlyItsOwnHolds(t *testing.T) {
-	workers := []admin.Worker{shopWorker("own", "a.example"), shopWorker("other", "b.example"), shopWorker("shared", "a.example")}
+	workers := []api.Worker{shopWorker("own", "a.example"), shopWorker("other", "b.example"), shopWorker("shared", "a.example")}
 	for _, w := range workers {
-		w.Contexts[0].Hold = &admin.Hold{Mode: "hold", AllWorkers: w.Route == "shared"}
+		w.Contexts[0].Hold = &api.Hold{Mode: "hold", AllWorkers: w.Route == "shared"}
 	}
 	g, _ := stubs{listing(workers...)}.connect()
 	target := holdTarget{Path: "/shop", Alias: "a.example"}
@@ -274,8 +274,8 @@ func TestDrainOfASiteSkipsOnlyItsOwnHolds(t *testing.T) {
 }
 
 func TestOnlyAZoneWarnsAboutWorkersWithoutOne(t *testing.T) {
-	zones := on(admin.GetSettings, admin.SharedKeys{Keys: []admin.SharedKey{{Key: "shared.zones", Value: "- name: dc1"}}})
-	workers := listing(admin.Worker{Route: "w1", Domain: "blue", Zone: "dc1"}, admin.Worker{Route: "w2"})
+	zones := on(api.GetSettings, api.SharedKeys{Keys: []api.SharedKey{{Key: "shared.zones", Value: "- name: dc1"}}})
+	workers := listing(api.Worker{Route: "w1", Domain: "blue", Zone: "dc1"}, api.Worker{Route: "w2"})
 	for group, want := range map[workerGroup]string{
 		{domain: "blue"}: "",
 		{zone: "dc1"}:    "quorate: warning: workers without a zone are not selected, and count for --keep: w2\n",

@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestCommandsReportARefusal(t *testing.T) {
@@ -19,9 +19,9 @@ func TestCommandsReportARefusal(t *testing.T) {
 		{"reload --logs", nil, 1, "quorate: reload: lb1: refused\n"},
 		{"replicas transfer", nil, 1, "quorate: replicas transfer: lb1: refused\n"},
 		{"replicas transfer lb2", nil, 1, "quorate: replicas transfer lb2: lb1: refused\n"},
-		{"replicas transfer lb9", stubs{on(admin.TransferLeadership, 404)}, 1, "quorate: replicas transfer: lb1: refused\n"},
+		{"replicas transfer lb9", stubs{on(api.TransferLeadership, 404)}, 1, "quorate: replicas transfer: lb1: refused\n"},
 		{"rollout status a.example/shop", nil, 1, "quorate: lb1: refused\n"},
-		{"status --wait 1m", stubs{on(admin.GetStatus, 403, sampleStatus())}, 1, "quorate: lb1: refused\n"},
+		{"status --wait 1m", stubs{on(api.GetStatus, 403, sampleStatus())}, 1, "quorate: lb1: refused\n"},
 		{"tokens", nil, 1, "quorate: tokens: lb1: refused\n"},
 		{"why --id 42", nil, 1, "quorate: lb1: refused\n"},
 	})

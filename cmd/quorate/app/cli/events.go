@@ -10,13 +10,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func eventsCommand(g *globals) *cobra.Command {
@@ -48,10 +49,10 @@ stops, and continues after the last change that it has received.`,
 			}
 			wanted.warnOfUnknownOps(g)
 			wanted.addSiteNames(func(id appid.ID) appid.ID { return g.resolveIfPossible(cmd.Context(), id) })
-			q := admin.EventsRequest{Since: m.String(), Seen: wanted.wantsObservations(cmd, g.output), Follow: &follow}
+			q := api.EventsRequest{Since: m.String(), Seen: wanted.wantsObservations(cmd, g.output), Follow: &follow}
 			return g.withPager(follow, func(w io.Writer) error {
 				p := newEventPrinter(g, w)
-				laterStart, err := g.client.streamEvents(cmd.Context(), q, func(e *admin.Event) error {
+				laterStart, err := g.client.streamEvents(cmd.Context(), q, func(e *api.Event) error {
 					if e == nil { // no more events are buffered
 						return p.flush()
 					}
@@ -116,7 +117,7 @@ func (f *eventFilter) wantsObservations(cmd *cobra.Command, output string) bool 
 
 // matches reports whether e should be shown. A gap in the history is always shown, because the
 // missing events might have matched the filter.
-func (f *eventFilter) matches(e *admin.Event) bool {
+func (f *eventFilter) matches(e *api.Event) bool {
 	one := func(list []string, of string) bool { return len(list) == 0 || slices.Contains(list, of) }
 	op := len(f.ops) == 0 || slices.ContainsFunc(f.ops, func(op string) bool { return strings.EqualFold(op, e.Op) })
 	if e.Op == history.Gap || e.Op == observation.Unobserved {
@@ -125,7 +126,7 @@ func (f *eventFilter) matches(e *admin.Event) bool {
 	return one(f.workers, e.Route) && f.matchesApplication(e) && op
 }
 
-func (f *eventFilter) matchesApplication(e *admin.Event) bool {
+func (f *eventFilter) matchesApplication(e *api.Event) bool {
 	isAbout := func(selector string) bool { return history.IsAbout(e, appid.Parse(selector)) }
 	return len(f.contexts) == 0 || slices.ContainsFunc(f.contexts, isAbout)
 }
@@ -157,7 +158,7 @@ func newEventPrinter(g *globals, w io.Writer) *eventPrinter {
 
 // add prints e if it matches the filter. The output is buffered until flush is called or the buffer
 // is full.
-func (p *eventPrinter) add(e *admin.Event, wanted *eventFilter) error {
+func (p *eventPrinter) add(e *api.Event, wanted *eventFilter) error {
 	if !wanted.matches(e) {
 		return nil
 	}
@@ -185,7 +186,7 @@ func (p *eventPrinter) add(e *admin.Event, wanted *eventFilter) error {
 
 // detailOf returns the human-readable detail of an event. It identifies replicas by name where
 // possible.
-func detailOf(e *admin.Event) string {
+func detailOf(e *api.Event) string {
 	detail := e.Detail
 	if e.Op == fsm.EventBar { // the detail is the ID of the removed replica
 		detail = textfmt.ShortID(detail)

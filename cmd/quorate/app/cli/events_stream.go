@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -35,13 +35,13 @@ func (e interruptedStream) Unwrap() error { return e.error }
 // An eventReader reads the server-sent events of admin.StreamEvents, over one or more connections.
 type eventReader struct {
 	client  *apiClient
-	request admin.EventsRequest // LastEventID is that of the last event received
-	take    func(*admin.Event) error
+	request api.EventsRequest // LastEventID is that of the last event received
+	take    func(*api.Event) error
 
 	connected    bool // a replica has accepted the request at least once
 	reconnecting bool // the user has been warned that the stream is interrupted
 
-	laterStart *admin.Moment // the start of the first replica's history, if that is later than requested
+	laterStart *api.Moment // the start of the first replica's history, if that is later than requested
 
 	// repeatable maps the recent observations and gaps, which a resumed stream can repeat, to their
 	// log indexes.
@@ -52,7 +52,7 @@ type eventReader struct {
 // the stream and the first connection succeeds, it resumes after each interruption until ctx is
 // done or a replica rejects the request. If the history starts later than q asks for, it warns, and
 // returns that start.
-func (c *apiClient) streamEvents(ctx context.Context, q admin.EventsRequest, take func(*admin.Event) error) (*admin.Moment, error) {
+func (c *apiClient) streamEvents(ctx context.Context, q api.EventsRequest, take func(*api.Event) error) (*api.Moment, error) {
 	r := eventReader{client: c, request: q, take: take, repeatable: map[string]uint64{}}
 	err := r.run(ctx)
 	return r.laterStart, err
@@ -113,7 +113,7 @@ func (r *eventReader) connect(ctx context.Context, cancel func()) (io.ReadCloser
 	c.http.Timeout = 0 // it includes reading the body, which can be endless
 	defer func() { c.http.Timeout = limit }()
 	late := time.AfterFunc(limit, cancel)
-	request := admin.StreamEvents.Request(r.request)
+	request := api.StreamEvents.Request(r.request)
 	resp, err := c.sendRequest(ctx, request)
 	if !late.Stop() {
 		return nil, c.timeoutError(limit)
@@ -189,7 +189,7 @@ func (r *eventReader) readLine(lines *bufio.Reader, cancel func()) ([]byte, erro
 // endError returns the error for a stream that the replica has closed, or nil if it is complete.
 func (r *eventReader) endError(reason string) error {
 	switch {
-	case reason == admin.StreamStops:
+	case reason == api.StreamStops:
 		return interruptedStream{fmt.Errorf("%s: the replica is shutting down", r.client.addr)}
 	case reason != "":
 		return fmt.Errorf("%s: %s", r.client.addr, reason)
@@ -201,7 +201,7 @@ func (r *eventReader) endError(reason string) error {
 
 // deliver passes an event on, unless an earlier connection has delivered it. An observation has no ID.
 func (r *eventReader) deliver(id string, data []byte) error {
-	e := new(admin.Event)
+	e := new(api.Event)
 	if err := json.Unmarshal(data, e); err != nil {
 		return fmt.Errorf("%s: invalid event: %w", r.client.addr, err)
 	}

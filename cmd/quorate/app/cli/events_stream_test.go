@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -34,7 +34,7 @@ func (s *eventScript) start(t *testing.T) (addr string) {
 }
 
 func (s *eventScript) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path != admin.StreamEvents.Path {
+	if r.URL.Path != api.StreamEvents.Path {
 		return
 	}
 	s.mu.Lock()
@@ -70,7 +70,7 @@ func (s *eventScript) wantResumedAt(t *testing.T, want ...string) {
 // tokenUnverified is the response of a restarted replica that has not yet received the cluster's tokens.
 const tokenUnverified = "401, unverified"
 
-const streamStops = ": " + admin.StreamStops + "\n\n"
+const streamStops = ": " + api.StreamStops + "\n\n"
 
 func sentEvent(index, position int, op string) string {
 	return fmt.Sprintf("id: %d.%d\n", index, position) + sentObservation(index, op)
@@ -85,7 +85,7 @@ func printedOps(t *testing.T, r commandResult) string {
 	t.Helper()
 	var ops []string
 	for line := range strings.Lines(r.stdout) {
-		var e admin.Event
+		var e api.Event
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatalf("%v: %s", err, line)
 		}
@@ -180,8 +180,8 @@ func TestEventStreamEndsWithItsFirstCause(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
 				defer cancel()
-				g, output := stubs{on(admin.StreamEvents, c.response)}.connect()
-				_, err := g.client.streamEvents(ctx, admin.EventsRequest{}, func(*admin.Event) error { return c.writeErr })
+				g, output := stubs{on(api.StreamEvents, c.response)}.connect()
+				_, err := g.client.streamEvents(ctx, api.EventsRequest{}, func(*api.Event) error { return c.writeErr })
 				wantText(t, err, c.want)
 				wantText(t, output, c.output)
 			})
@@ -194,5 +194,5 @@ func TestTruncatedEventStreamFails(t *testing.T) {
 		w.Header().Set("Content-Length", "100")
 		io.WriteString(w, "data: {")
 	})
-	runStubbed(t, []stubbedCommand{{"events", stubs{on(admin.StreamEvents, truncate)}, 1, "quorate: lb1: unexpected EOF\n"}})
+	runStubbed(t, []stubbedCommand{{"events", stubs{on(api.StreamEvents, truncate)}, 1, "quorate: lb1: unexpected EOF\n"}})
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -24,7 +24,7 @@ func TestHistoryCommandsReflectARunningReplica(t *testing.T) {
 
 	t.Run("events lists each change", func(t *testing.T) {
 		var operations []string
-		var last admin.Event
+		var last api.Event
 		for line := range strings.Lines(runAgainst(s, "events --since 0 -o json").want(t, 0).stdout) {
 			if err := json.Unmarshal([]byte(line), &last); err != nil {
 				t.Fatalf("%v: %s", err, line)
@@ -81,14 +81,14 @@ func TestHistoryCommandsReflectARunningReplica(t *testing.T) {
 func TestFilterKeepsThePeriodsWithoutRecords(t *testing.T) {
 	filter := eventFilter{workers: []string{"w1"}}
 	for op, want := range map[string]bool{history.Gap: true, observation.Unobserved: true, fsm.EventHold: false} {
-		if got := filter.matches(&admin.Event{Op: op}); got != want {
+		if got := filter.matches(&api.Event{Op: op}); got != want {
 			t.Errorf("%s: got %v, want %v", op, got, want)
 		}
 	}
 }
 
 func TestEventDetailNamesItsSubject(t *testing.T) {
-	for want, e := range map[string]admin.Event{
+	for want, e := range map[string]api.Event{
 		"disk_full: 0 B free":       {Op: observation.Problem, Code: "disk_full", Detail: "0 B free"},
 		"disk_full":                 {Op: observation.Solved, Code: "disk_full"},
 		"on a.example: w1 up":       {Op: observation.Available, Alias: "a.example", Detail: "w1 up"},

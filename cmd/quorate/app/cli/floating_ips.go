@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func floatingIPsCommand(g *globals) *cobra.Command {
@@ -21,7 +22,7 @@ func floatingIPsCommand(g *globals) *cobra.Command {
 		switch {
 		case err != nil:
 		case g.output == "json":
-			err = json.NewEncoder(g.stdout).Encode(admin.FloatingIPs{FloatingIPs: append([]admin.FloatingIP{}, s.FloatingIPs...)})
+			err = json.NewEncoder(g.stdout).Encode(api.FloatingIPs{FloatingIPs: append([]api.FloatingIP{}, s.FloatingIPs...)})
 		case len(s.FloatingIPs) == 0:
 			fmt.Fprintln(g.stdout, "No floating IP addresses. Add them to shared.floating_ips, and run\n`quorate config apply FILE`.")
 		default:
@@ -44,7 +45,7 @@ func floatingIPsCommand(g *globals) *cobra.Command {
 
 // printFloatingIPs prints a table of the addresses. If withNotes is true, it explains why a replica
 // cannot take an address.
-func printFloatingIPs(w io.Writer, list []admin.FloatingIP, withNotes bool) {
+func printFloatingIPs(w io.Writer, list []api.FloatingIP, withNotes bool) {
 	t := textfmt.Table{Head: []string{"FLOATING IP", "STATE", "HOLDER", "INTERFACE", "STANDBY"}}
 	var notes []string
 	for _, f := range list {
@@ -85,12 +86,12 @@ replica with the fewest addresses.`,
 		Example: "  quorate floating-ips move 192.0.2.10\n  quorate floating-ips move 192.0.2.10 lb2 --reason \"kernel update\"",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q := admin.MoveRequest{Address: args[0], Reason: reason}
+			q := api.MoveRequest{Address: args[0], Reason: reason}
 			if len(args) == 2 {
 				q.To = args[1]
 			}
 			began := time.Now()
-			move, raw, err := admin.MoveFloatingIP.Call(cmd.Context(), g.client, q)
+			move, raw, err := api.MoveFloatingIP.Call(cmd.Context(), g.client, q)
 			if err != nil {
 				return fmt.Errorf("floating-ips move: %w", err)
 			}
@@ -114,11 +115,11 @@ replica with the fewest addresses.`,
 
 // waitForMove polls until the new holder has the address. It tolerates failed requests, because the
 // admin API may be reached through the address that moves.
-func waitForMove(ctx context.Context, g *globals, move admin.FloatingIPMove, timeout time.Duration) error {
+func waitForMove(ctx context.Context, g *globals, move api.FloatingIPMove, timeout time.Duration) error {
 	const hint = "Run `quorate floating-ips` to see the current holder"
 	for end := time.Now().Add(timeout); timeout > 0; {
 		if s, _, err := fetchStatus(ctx, g, 0); err == nil && s.Replica.AppliedIndex >= move.Index {
-			i := slices.IndexFunc(s.FloatingIPs, func(f admin.FloatingIP) bool { return f.Address == move.Address })
+			i := slices.IndexFunc(s.FloatingIPs, func(f api.FloatingIP) bool { return f.Address == move.Address })
 			switch {
 			case i < 0 || s.FloatingIPs[i].Recorded != move.To:
 				return textfmt.WithHint(fmt.Errorf("floating-ips move: the move of %s to %s was canceled", move.Address, move.To), hint)

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 func healthCommand(g *globals) *cobra.Command {
@@ -40,11 +41,11 @@ readiness is enough.`,
 			if readyName != "" && !joined {
 				return usageError{errors.New("health: --ready-dns requires --joined")}
 			}
-			check := admin.CheckReady
+			check := api.CheckReady
 			if live {
-				check = admin.CheckLive
+				check = api.CheckLive
 			} else if joined && (readyName == "" || !hasNoAddress(cmd.Context(), net.DefaultResolver, readyName)) {
-				check = admin.CheckJoined
+				check = api.CheckJoined
 			}
 			request := check.Request(endpoint.None{})
 			code, body, err := g.client.roundTrip(cmd.Context(), request)
@@ -55,7 +56,7 @@ readiness is enough.`,
 			if ok && string(body) != "ok\n" { // for example, --addr is a traffic port and a worker sent the response
 				return g.client.notAdminAPIError()
 			}
-			var not admin.NotReady
+			var not api.NotReady
 			if !ok && (json.Unmarshal(body, &not) != nil || len(not.Reasons) == 0) {
 				return g.client.statusError(request, code, body)
 			}

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // resolverWithCode returns a resolver whose in-memory DNS server responds to every query with the
@@ -81,7 +81,7 @@ func TestHealthWithoutVerificationSendsNoToken(t *testing.T) {
 
 func TestHealthFlagsSelectTheCheck(t *testing.T) {
 	runStubbed(t, []stubbedCommand{
-		{"health --live", stubs{on(admin.CheckLive, "ok\n")}, 0, "ok\n"},
-		{"health --joined", stubs{on(admin.CheckJoined, "ok\n")}, 0, "ok\n"},
+		{"health --live", stubs{on(api.CheckLive, "ok\n")}, 0, "ok\n"},
+		{"health --joined", stubs{on(api.CheckJoined, "ok\n")}, 0, "ok\n"},
 	})
 }

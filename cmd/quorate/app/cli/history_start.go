@@ -6,14 +6,14 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 )
 
 // laterHistoryStart returns the start of the history from the headers of an event stream, or nil if
 // the history reaches back to since.
-func laterHistoryStart(headers http.Header, since string) *admin.Moment {
-	start := new(admin.Moment)
+func laterHistoryStart(headers http.Header, since string) *api.Moment {
+	start := new(api.Moment)
 	if json.Unmarshal([]byte(headers.Get("History-Start")), start) != nil {
 		return nil
 	}
@@ -28,12 +28,12 @@ func laterHistoryStart(headers http.Header, since string) *admin.Moment {
 	return start
 }
 
-func describeHistoryStart(start *admin.Moment) string {
+func describeHistoryStart(start *api.Moment) string {
 	return fmt.Sprintf("history starts at index %d, %s", start.Index, start.Time.Local().Format(time.DateTime+" MST"))
 }
 
 // describeNoEvents explains an empty list of events. start is the result of laterHistoryStart.
-func describeNoEvents(start *admin.Moment) string {
+func describeNoEvents(start *api.Moment) string {
 	if start == nil {
 		return "No events in this period."
 	}

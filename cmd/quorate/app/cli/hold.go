@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -16,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/textfile"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy"
-	"github.com/spf13/cobra"
 )
 
 // holdTarget is the subject of a drain, hold or release: a worker, one of its contexts, or an
@@ -46,14 +47,14 @@ type holdTarget struct {
 // An intent is a drain, a hold or a release, with its endpoints.
 type intent struct {
 	name          string
-	onWorker      endpoint.Endpoint[admin.WorkerIntentRequest, admin.Drain]
-	onApplication endpoint.Endpoint[admin.IntentRequest, admin.Drain]
+	onWorker      endpoint.Endpoint[api.WorkerIntentRequest, api.Drain]
+	onApplication endpoint.Endpoint[api.IntentRequest, api.Drain]
 }
 
 var (
-	drainIntent   = &intent{"drain", admin.DrainWorker, admin.DrainApplication}
-	holdIntent    = &intent{"hold", admin.HoldWorker, admin.HoldApplication}
-	releaseIntent = &intent{"release", admin.ReleaseWorker, admin.ReleaseApplication}
+	drainIntent   = &intent{"drain", api.DrainWorker, api.DrainApplication}
+	holdIntent    = &intent{"hold", api.HoldWorker, api.HoldApplication}
+	releaseIntent = &intent{"release", api.ReleaseWorker, api.ReleaseApplication}
 )
 
 func (op *intent) String() string { return op.name }
@@ -147,8 +148,8 @@ func (i *holdTarget) commandLine(name string) textfmt.CommandLine {
 }
 
 // call requests op for the target.
-func (i *holdTarget) call(ctx context.Context, g *globals, op *intent, dryRun bool) (admin.Drain, []byte, error) {
-	q := admin.IntentRequest{DryRun: dryRun, Context: i.Path, Alias: i.Alias, Reason: i.Reason, Page: i.Page,
+func (i *holdTarget) call(ctx context.Context, g *globals, op *intent, dryRun bool) (api.Drain, []byte, error) {
+	q := api.IntentRequest{DryRun: dryRun, Context: i.Path, Alias: i.Alias, Reason: i.Reason, Page: i.Page,
 		Keep: i.Keep, Without: i.Without, WorkerOnly: i.WorkerOnly, ForZone: i.ForZone}
 	q.AllNames = i.allNames && i.Alias == ""
 	if op == drainIntent {
@@ -157,19 +158,19 @@ func (i *holdTarget) call(ctx context.Context, g *globals, op *intent, dryRun bo
 	if i.worker == "" {
 		return op.onApplication.Call(ctx, g.client, q)
 	}
-	return op.onWorker.Call(ctx, g.client, admin.WorkerIntentRequest{Route: i.worker, IntentRequest: q})
+	return op.onWorker.Call(ctx, g.client, api.WorkerIntentRequest{Route: i.worker, IntentRequest: q})
 }
 
 // progress returns the target's drain or hold, and its remaining traffic.
-func (i *holdTarget) progress(ctx context.Context, g *globals) (admin.Drain, []byte, error) {
+func (i *holdTarget) progress(ctx context.Context, g *globals) (api.Drain, []byte, error) {
 	if i.worker == "" {
-		return admin.GetApplicationDrain.Call(ctx, g.client, admin.ApplicationDrainRequest{Context: i.Path, Alias: i.Alias})
+		return api.GetApplicationDrain.Call(ctx, g.client, api.ApplicationDrainRequest{Context: i.Path, Alias: i.Alias})
 	}
-	return admin.GetWorkerDrain.Call(ctx, g.client, admin.WorkerDrainRequest{Route: i.worker, Context: i.Path, Alias: i.Alias})
+	return api.GetWorkerDrain.Call(ctx, g.client, api.WorkerDrainRequest{Route: i.worker, Context: i.Path, Alias: i.Alias})
 }
 
 // send requests op for the target, and warns about replicas that have not confirmed it.
-func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, admin.Drain, error) {
+func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, api.Drain, error) {
 	d, raw, err := i.call(ctx, g, op, false)
 	if err != nil {
 		return nil, d, fmt.Errorf("%s: %w", op, err)
@@ -180,14 +181,14 @@ func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, 
 }
 
 // adoptNames sets the host names under which a replica has stored the target. Any of them selects it.
-func (i *holdTarget) adoptNames(d admin.Drain) {
+func (i *holdTarget) adoptNames(d api.Drain) {
 	if (i.siteBalancer != "" || i.worker == "") && d.Alias != "" {
 		i.Alias, i.names = d.Alias, d.Names
 	}
 }
 
 // describeNames returns further lines with the other host names that a drain or hold covers or leaves out.
-func describeNames(d admin.Drain) (lines string) {
+func describeNames(d api.Drain) (lines string) {
 	if len(d.Names) > 1 {
 		lines = "\nIt also covers " + textfmt.Some(d.Names[1:], 10) + "."
 	}
@@ -206,7 +207,7 @@ func (i *holdTarget) warnUnconfirmed(g *globals, unconfirmed []string) {
 
 // ifConfirmed returns the given message if all replicas have confirmed the change. Otherwise it
 // returns "", because the message might be untrue and a warning has already been printed.
-func ifConfirmed(now admin.Drain, what string) string {
+func ifConfirmed(now api.Drain, what string) string {
 	if len(now.Unconfirmed) > 0 {
 		return ""
 	}
@@ -247,12 +248,12 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 
 // outerWorkers returns the workers that serve a declared site at the target's path with a context outside that path.
 // Each has only those contexts. The result is empty if the target has a host, for which resolveSite finds them.
-func (i *holdTarget) outerWorkers(workers []admin.Worker) (list []admin.Worker) {
+func (i *holdTarget) outerWorkers(workers []api.Worker) (list []api.Worker) {
 	if i.Alias != "" {
 		return nil
 	}
 	for _, w := range workers {
-		w.Contexts = slices.DeleteFunc(slices.Clone(w.Contexts), func(c admin.Context) bool { return c.SitePath != i.Path })
+		w.Contexts = slices.DeleteFunc(slices.Clone(w.Contexts), func(c api.Context) bool { return c.SitePath != i.Path })
 		if len(w.Contexts) > 0 {
 			list = append(list, w)
 		}
@@ -261,8 +262,8 @@ func (i *holdTarget) outerWorkers(workers []admin.Worker) (list []admin.Worker) 
 }
 
 // warnAboutScope warns if a change on the listed workers affects several applications.
-func (i *holdTarget) warnAboutScope(g *globals, list admin.Workers) {
-	inSites := slices.DeleteFunc(slices.Clone(list.Workers), func(w admin.Worker) bool { return !w.HasSites })
+func (i *holdTarget) warnAboutScope(g *globals, list api.Workers) {
+	inSites := slices.DeleteFunc(slices.Clone(list.Workers), func(w api.Worker) bool { return !w.HasSites })
 	if list.AnyHost && len(workersOf(inSites, i.application())) == 0 {
 		return
 	}
@@ -279,7 +280,7 @@ func (i *holdTarget) application() appid.ID {
 
 // warnIfUnknownAlias warns if the workers of the application have registered aliases, but none that
 // matches --alias.
-func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
+func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []api.Worker) {
 	var names []string
 	for _, w := range workers {
 		for _, c := range w.Contexts {
@@ -299,11 +300,11 @@ func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "localhost" }) // ignore Tomcat's default alias
 	if len(names) > 0 {
-		g.printWarning("no worker has registered the alias " + i.Alias + " for " + i.Path + "; " + admin.ThereAre("", names))
+		g.printWarning("no worker has registered the alias " + i.Alias + " for " + i.Path + "; " + api.ThereAre("", names))
 	}
 }
 
-func describeHoldEffect(now admin.Drain) string {
+func describeHoldEffect(now api.Drain) string {
 	switch {
 	case now.Route != "" && now.TCP:
 		return "it receives no new connections, and open ones are reset after " + proxy.TCPHoldGrace.String()

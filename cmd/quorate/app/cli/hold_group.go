@@ -8,10 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // A workerGroup selects the workers of a domain or of a zone. At most one of the two is set.
@@ -57,20 +58,20 @@ func (w workerGroup) nameOf(domain, zone string) string {
 func (w workerGroup) includes(domain, zone string) bool { return w.nameOf(domain, zone) == w.name() }
 
 // limitToBalancer removes the workers of other balancers from the list.
-func (w workerGroup) limitToBalancer(workers []admin.Worker) ([]admin.Worker, error) {
+func (w workerGroup) limitToBalancer(workers []api.Worker) ([]api.Worker, error) {
 	if w.balancer == "" {
 		return workers, nil
 	}
-	known := balancersOf(workers, func(admin.Worker) bool { return true })
-	workers = slices.DeleteFunc(workers, func(x admin.Worker) bool { return !strings.EqualFold(x.Balancer, w.balancer) })
+	known := balancersOf(workers, func(api.Worker) bool { return true })
+	workers = slices.DeleteFunc(workers, func(x api.Worker) bool { return !strings.EqualFold(x.Balancer, w.balancer) })
 	if len(workers) == 0 {
-		return nil, fmt.Errorf("--balancer: no worker is in the balancer %q; %s", w.balancer, admin.ThereAre("no workers are registered", known))
+		return nil, fmt.Errorf("--balancer: no worker is in the balancer %q; %s", w.balancer, api.ThereAre("no workers are registered", known))
 	}
 	return workers, nil
 }
 
 // balancersOf returns the sorted balancers of the selected workers.
-func balancersOf(workers []admin.Worker, isSelected func(admin.Worker) bool) (names []string) {
+func balancersOf(workers []api.Worker, isSelected func(api.Worker) bool) (names []string) {
 	for _, w := range workers {
 		if isSelected(w) {
 			names = append(names, w.Balancer)
@@ -85,7 +86,7 @@ func (w workerGroup) checkExists(ctx context.Context, g *globals) error {
 	if w.zone == "" {
 		return nil
 	}
-	settings, _, err := admin.GetSettings.Call(ctx, g.client, admin.AtRequest{})
+	settings, _, err := api.GetSettings.Call(ctx, g.client, api.AtRequest{})
 	if err != nil {
 		return err
 	}
@@ -93,7 +94,7 @@ func (w workerGroup) checkExists(ctx context.Context, g *globals) error {
 	if err != nil || slices.Contains(names, w.zone) {
 		return err
 	}
-	return fmt.Errorf("--zone: %q is not in shared.zones; %s", w.zone, admin.ThereAre("the cluster has no zones", names))
+	return fmt.Errorf("--zone: %q is not in shared.zones; %s", w.zone, api.ThereAre("the cluster has no zones", names))
 }
 
 // emptyError returns the error for a group without workers. The scope is the application or the
@@ -105,7 +106,7 @@ func (w workerGroup) emptyError(scope string, others []string) error {
 	}
 	switch {
 	case w.zone == "":
-		return fmt.Errorf("--domain: no worker of %s is in the domain %q; %s", scope, w.domain, admin.ThereAre("none has a domain", others))
+		return fmt.Errorf("--domain: no worker of %s is in the domain %q; %s", scope, w.domain, api.ThereAre("none has a domain", others))
 	case len(others) == 0:
 		return fmt.Errorf("--zone: no worker of %s is in the zone %q, or in any other", scope, w.zone)
 	}
@@ -113,7 +114,7 @@ func (w workerGroup) emptyError(scope string, others []string) error {
 }
 
 // zonesOf returns the names in shared.zones.
-func zonesOf(settings admin.SharedKeys) (names []string, err error) {
+func zonesOf(settings api.SharedKeys) (names []string, err error) {
 	var zones []struct{ Name string }
 	for _, k := range settings.Keys {
 		if k.Key != "shared.zones" {

@@ -4,22 +4,22 @@ import (
 	"io"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestHoldOfAGroupWarnsAboutItsScope(t *testing.T) {
-	sites := []admin.Worker{shopWorker("w1", "a.example"), shopWorker("w2", "b.example")}
-	declared := []admin.Worker{sites[0], sites[1]}
+	sites := []api.Worker{shopWorker("w1", "a.example"), shopWorker("w2", "b.example")}
+	declared := []api.Worker{sites[0], sites[1]}
 	declared[0].HasSites, declared[1].HasSites = true, true
 	const warning = "quorate: warning: this affects all applications at /shop: a.example/shop, b.example/shop\n"
 	for _, c := range []struct {
-		list admin.Workers
+		list api.Workers
 		want string
 	}{
-		{admin.Workers{Workers: sites[:1]}, ""},
-		{admin.Workers{Workers: sites}, warning},
-		{admin.Workers{Workers: sites, AnyHost: true}, ""},
-		{admin.Workers{Workers: declared, AnyHost: true}, warning},
+		{api.Workers{Workers: sites[:1]}, ""},
+		{api.Workers{Workers: sites}, warning},
+		{api.Workers{Workers: sites, AnyHost: true}, ""},
+		{api.Workers{Workers: declared, AnyHost: true}, warning},
 	} {
 		g, output := stubs{}.connect()
 		(&holdTarget{Path: "/shop"}).warnAboutScope(g, c.list)
@@ -28,14 +28,14 @@ func TestHoldOfAGroupWarnsAboutItsScope(t *testing.T) {
 }
 
 func TestReleaseSaysWhatHasEnded(t *testing.T) {
-	release, held := on(admin.ReleaseWorker, "{}"), shopWorker("w1", "a.example")
-	held.Contexts[0].Hold = &admin.Hold{Mode: "hold"}
-	held.Contexts = append(held.Contexts, admin.Context{Path: "/api", Status: "ENABLED", Effective: "ENABLED"})
+	release, held := on(api.ReleaseWorker, "{}"), shopWorker("w1", "a.example")
+	held.Contexts[0].Hold = &api.Hold{Mode: "hold"}
+	held.Contexts = append(held.Contexts, api.Context{Path: "/api", Status: "ENABLED", Effective: "ENABLED"})
 	runStubbed(t, []stubbedCommand{
-		{"release w1", stubs{release, on(admin.ListWorkers, 503, "{}")}, 0, "w1 released: it is not currently registered.\n"},
+		{"release w1", stubs{release, on(api.ListWorkers, 503, "{}")}, 0, "w1 released: it is not currently registered.\n"},
 		{"release w1", stubs{release, listing(held)}, 0, "w1 released: ...\nAlso released: /shop of w1.\n"},
 	})
-	wantText(t, (&holdTarget{Path: "/api"}).describeService([]admin.Worker{held}), "1 worker accepts new sessions")
+	wantText(t, (&holdTarget{Path: "/api"}).describeService([]api.Worker{held}), "1 worker accepts new sessions")
 
 	g, _ := stubs{release}.connect()
 	g.stdout = closedPipe()
@@ -43,17 +43,17 @@ func TestReleaseSaysWhatHasEnded(t *testing.T) {
 }
 
 func TestReleaseWaitsForAWorkerThatIsStarting(t *testing.T) {
-	g, output := stubs{on(admin.ReleaseWorker, 404)}.connect()
-	g.addr = stubs{listing(admin.Worker{Route: "w1"})}.start(t)
+	g, output := stubs{on(api.ReleaseWorker, 404)}.connect()
+	g.addr = stubs{listing(api.Worker{Route: "w1"})}.start(t)
 	if _, err := (&releaser{g: g, wait: true}).releaseEach(t.Context(), []string{"w1"}); err != nil {
 		t.Error(err)
 	}
-	wantText(t, new(releaser).staysOut(&admin.Readiness{Route: "w1"}, g.knownWorkers(t.Context())), "false")
+	wantText(t, new(releaser).staysOut(&api.Readiness{Route: "w1"}, g.knownWorkers(t.Context())), "false")
 	wantText(t, output, "quorate: warning: release: lb1: refused; waiting for it to register\n")
 }
 
 func TestTruncatedAliasesStillIncludeTheSite(t *testing.T) {
 	w := shopWorker("w1", "a.example")
 	w.Contexts[0].More, w.Contexts[0].Host = 1, "z.example"
-	wantText(t, deploymentsAt([]admin.Worker{w}, "/shop")[0].Aliases, "[z.example a.example]")
+	wantText(t, deploymentsAt([]api.Worker{w}, "/shop")[0].Aliases, "[z.example a.example]")
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -43,7 +43,7 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	if err != nil && names == nil { // all workers of the balancer can be absent
 		return nil, err
 	}
-	mayHaveUndeployed := func(admin.Worker) bool { return false }
+	mayHaveUndeployed := func(api.Worker) bool { return false }
 	if orAway && i.Path != "" {
 		if mayHaveUndeployed, err = i.findUndeployed(ctx, g); err != nil {
 			return nil, err
@@ -71,10 +71,10 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 		return nil, i.group.emptyError(cmp.Or(i.Alias+i.Path, "the cluster"), groups)
 	}
 	if !orAway && i.group.zone != "" {
-		warnAboutWorkersWithoutZone(g, list.Workers, func(w admin.Worker) bool { return i.Path == "" || serving[w.Route] })
+		warnAboutWorkersWithoutZone(g, list.Workers, func(w api.Worker) bool { return i.Path == "" || serving[w.Route] })
 	}
 	if !orAway && i.Path != "" && i.Alias == "" {
-		list.Workers = slices.DeleteFunc(list.Workers, func(w admin.Worker) bool { return !i.group.includes(w.Domain, w.Zone) })
+		list.Workers = slices.DeleteFunc(list.Workers, func(w api.Worker) bool { return !i.group.includes(w.Domain, w.Zone) })
 		i.warnAboutScope(g, list)
 	}
 	slices.SortFunc(names, textfmt.Natural)
@@ -99,12 +99,12 @@ func (i *holdTarget) resolveSite(ctx context.Context, g *globals) error {
 }
 
 // ofSite omits the workers that are not in the balancer of the target's declared site.
-func (i *holdTarget) ofSite(workers []admin.Worker) []admin.Worker {
-	return slices.DeleteFunc(slices.Clone(workers), func(w admin.Worker) bool { return i.siteBalancer != "" && w.Balancer != i.siteBalancer })
+func (i *holdTarget) ofSite(workers []api.Worker) []api.Worker {
+	return slices.DeleteFunc(slices.Clone(workers), func(w api.Worker) bool { return i.siteBalancer != "" && w.Balancer != i.siteBalancer })
 }
 
 // checkSiteHasApplication returns an error if the target has a declared site, none of whose workers has the application.
-func (i *holdTarget) checkSiteHasApplication(workers []admin.Worker) error {
+func (i *holdTarget) checkSiteHasApplication(workers []api.Worker) error {
 	if i.siteBalancer == "" || len(i.outerContexts) > 0 || len(workersOf(i.ofSite(workers), i.application())) > 0 {
 		return nil
 	}
@@ -113,8 +113,8 @@ func (i *holdTarget) checkSiteHasApplication(workers []admin.Worker) error {
 
 // checkOneBalancer returns an error if the target is an application, and its domain exists in several
 // balancers, as with staging and production. For whole workers it only warns, because a domain can be a rack.
-func (i *holdTarget) checkOneBalancer(g *globals, workers []admin.Worker, serving map[string]bool) error {
-	balancers := balancersOf(workers, func(w admin.Worker) bool { return w.Domain == i.group.domain && (i.Path == "" || serving[w.Route]) })
+func (i *holdTarget) checkOneBalancer(g *globals, workers []api.Worker, serving map[string]bool) error {
+	balancers := balancersOf(workers, func(w api.Worker) bool { return w.Domain == i.group.domain && (i.Path == "" || serving[w.Route]) })
 	if i.group.domain == "" || len(balancers) < 2 {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (i *holdTarget) checkOneBalancer(g *globals, workers []admin.Worker, servin
 }
 
 // warnAboutWorkersWithoutZone names the relevant workers that --zone leaves out although they may be in the zone.
-func warnAboutWorkersWithoutZone(g *globals, workers []admin.Worker, isRelevant func(admin.Worker) bool) {
+func warnAboutWorkersWithoutZone(g *globals, workers []api.Worker, isRelevant func(api.Worker) bool) {
 	var names []string
 	for _, w := range workers {
 		if w.Zone == "" && isRelevant(w) {
@@ -146,10 +146,10 @@ func (i *holdTarget) withoutHeldWorkers(ctx context.Context, g *globals, names [
 	if err != nil {
 		return nil, err
 	}
-	isHeld := func(h *admin.Hold) bool { return h != nil && h.Mode == fsm.HoldAll.String() && !h.AllWorkers }
+	isHeld := func(h *api.Hold) bool { return h != nil && h.Mode == fsm.HoldAll.String() && !h.AllWorkers }
 	held := map[string]bool{}
 	for _, w := range list.Workers {
-		held[w.Route] = (i.Path == "" && isHeld(w.Hold)) || slices.ContainsFunc(w.Contexts, func(c admin.Context) bool {
+		held[w.Route] = (i.Path == "" && isHeld(w.Hold)) || slices.ContainsFunc(w.Contexts, func(c api.Context) bool {
 			if c.Path != i.Path || !isHeld(c.Hold) {
 				return false
 			}
@@ -177,9 +177,9 @@ func (i *holdTarget) withoutHeldWorkers(ctx context.Context, g *globals, names [
 // application while it was held. A group can also have workers that never had the application, for
 // which --wait would wait in vain, so its workers must still have a drain or hold at the path that none
 // of their registered contexts has.
-func (i *holdTarget) findUndeployed(ctx context.Context, g *globals) (func(admin.Worker) bool, error) {
-	s, _, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})
-	return func(w admin.Worker) bool {
+func (i *holdTarget) findUndeployed(ctx context.Context, g *globals) (func(api.Worker) bool, error) {
+	s, _, err := api.GetStatus.Call(ctx, g.client, api.AtRequest{})
+	return func(w api.Worker) bool {
 		if i.group.domain != "" && len(w.Contexts) == 0 {
 			return true // it may be starting
 		}
@@ -199,7 +199,7 @@ func (i *holdTarget) findUndeployed(ctx context.Context, g *globals) (func(admin
 }
 
 // workersOf returns the set of the workers that have an application. A bare path stands for all its sites.
-func workersOf(workers []admin.Worker, id appid.ID) map[string]bool {
+func workersOf(workers []api.Worker, id appid.ID) map[string]bool {
 	all := deploymentsAt(workers, string(id.Path))
 	selected := id.Receivers(all)
 	if appid.IsSiteName(id.Host) {
@@ -212,8 +212,8 @@ func workersOf(workers []admin.Worker, id appid.ID) map[string]bool {
 	return set
 }
 
-func hasApplication(w admin.Worker, id appid.ID) bool {
-	return slices.ContainsFunc(deploymentsAt([]admin.Worker{w}, string(id.Path)), func(d appid.Deployment) bool { return id.Selects(d.Aliases, id.Path) })
+func hasApplication(w api.Worker, id appid.ID) bool {
+	return slices.ContainsFunc(deploymentsAt([]api.Worker{w}, string(id.Path)), func(d appid.Deployment) bool { return id.Selects(d.Aliases, id.Path) })
 }
 
 // withdrawEach sets i.worker to each selected worker in turn and calls do, which sends op, a drain or a
@@ -258,7 +258,7 @@ func (i *holdTarget) checkPermission(ctx context.Context, g *globals, op *intent
 }
 
 // oneOfEachBalancer returns the first of the names in each balancer, and all that are not registered.
-func oneOfEachBalancer(names []string, registered []admin.Worker) (samples []string) {
+func oneOfEachBalancer(names []string, registered []api.Worker) (samples []string) {
 	balancerOf := map[string]string{}
 	for _, w := range registered {
 		balancerOf[w.Route] = w.Balancer

@@ -4,26 +4,26 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func declaredZone() stub {
-	return on(admin.GetSettings, admin.SharedKeys{Keys: []admin.SharedKey{{Key: "shared.voters", Value: "3"}, {Key: "shared.zones", Value: "- name: dc1"}}})
+	return on(api.GetSettings, api.SharedKeys{Keys: []api.SharedKey{{Key: "shared.voters", Value: "3"}, {Key: "shared.zones", Value: "- name: dc1"}}})
 }
 
 // groupMember puts a worker in the domain blue and the zone dc1.
-func groupMember(w admin.Worker) admin.Worker {
+func groupMember(w api.Worker) api.Worker {
 	w.Domain, w.Zone = "blue", "dc1"
 	return w
 }
 
 func TestGroupIsSortedAndWarnsOnlyBeforeAWithdrawal(t *testing.T) {
-	list := admin.Workers{
-		Workers: []admin.Worker{
+	list := api.Workers{
+		Workers: []api.Worker{
 			groupMember(shopWorker("w10", "a.example", "www.example")), groupMember(shopWorker("w2", "b.example")),
-			groupMember(admin.Worker{Route: "w3"}), shopWorker("other", "c.example"), {Route: "empty"},
+			groupMember(api.Worker{Route: "w3"}), shopWorker("other", "c.example"), {Route: "empty"},
 		},
-		Away: []admin.Away{{Route: "w4", Context: "/shop", Domain: "blue", Zone: "dc1"}},
+		Away: []api.Away{{Route: "w4", Context: "/shop", Domain: "blue", Zone: "dc1"}},
 	}
 	const scope = "quorate: warning: this affects all applications at /shop: a.example/shop, b.example/shop\n"
 	blue, dc1 := workerGroup{domain: "blue"}, workerGroup{zone: "dc1"}
@@ -39,7 +39,7 @@ func TestGroupIsSortedAndWarnsOnlyBeforeAWithdrawal(t *testing.T) {
 		{holdTarget{group: blue, Path: "/shop", Alias: "a.example"}, false, "[w10]", ""},
 		{holdTarget{group: dc1, Path: "/shop"}, false, "[w2 w10]", "...count for --keep: other\n" + scope},
 	} {
-		g, output := stubs{declaredZone(), on(admin.ListWorkers, list), on(admin.GetStatus, "{}")}.connect()
+		g, output := stubs{declaredZone(), on(api.ListWorkers, list), on(api.GetStatus, "{}")}.connect()
 		names, err := c.target.selectWorkers(t.Context(), g, nil, c.orAway)
 		if err != nil {
 			t.Errorf("%+v: %v", c, err)
@@ -59,7 +59,7 @@ func TestGroupWithoutWorkersIsExplained(t *testing.T) {
 
 func TestOnlyTheDrainOfAZoneSkipsHeldWorkers(t *testing.T) {
 	held, draining := groupMember(shopWorker("w1")), groupMember(shopWorker("w2"))
-	held.Hold, draining.Hold = &admin.Hold{Mode: "hold"}, &admin.Hold{Mode: "drain"}
+	held.Hold, draining.Hold = &api.Hold{Mode: "hold"}, &api.Hold{Mode: "drain"}
 	for _, c := range []struct {
 		op    *intent
 		group workerGroup
@@ -69,7 +69,7 @@ func TestOnlyTheDrainOfAZoneSkipsHeldWorkers(t *testing.T) {
 		{holdIntent, workerGroup{zone: "dc1"}, "w1"},
 		{drainIntent, workerGroup{domain: "blue"}, "w1"},
 	} {
-		g, _ := stubs{on(admin.GetStatus, "{}"), declaredZone(), listing(held, draining)}.connect()
+		g, _ := stubs{on(api.GetStatus, "{}"), declaredZone(), listing(held, draining)}.connect()
 		target := holdTarget{group: c.group}
 		fail := func() error { return errors.New(target.worker) }
 		wantText(t, target.withdrawEach(t.Context(), g, c.op, nil, fail), c.first)
@@ -79,14 +79,14 @@ func TestOnlyTheDrainOfAZoneSkipsHeldWorkers(t *testing.T) {
 func TestDryRunOfAHoldDescribesItsEffect(t *testing.T) {
 	const fine = ". Every affected application would remain available.\n"
 	runStubbed(t, []stubbedCommand{
-		{"hold w1 w2 --dry-run", stubs{on(admin.HoldWorker, ifSent(`["w1","w2"]`, "{}"))}, 0, "Dry run of the hold of w1" + fine + "Dry run of the hold of w2" + fine},
-		{"hold w1 --dry-run", stubs{on(admin.HoldWorker, admin.Drain{Unserved: []string{"/shop"}})}, 0, "Dry run of the hold of w1. New sessions would fail for /shop.\n"},
-		{"hold --context /shop --dry-run", stubs{on(admin.HoldApplication, "{}")}, 0, "Dry run of the hold of /shop on all workers. New sessions would fail.\n"},
+		{"hold w1 w2 --dry-run", stubs{on(api.HoldWorker, ifSent(`["w1","w2"]`, "{}"))}, 0, "Dry run of the hold of w1" + fine + "Dry run of the hold of w2" + fine},
+		{"hold w1 --dry-run", stubs{on(api.HoldWorker, api.Drain{Unserved: []string{"/shop"}})}, 0, "Dry run of the hold of w1. New sessions would fail for /shop.\n"},
+		{"hold --context /shop --dry-run", stubs{on(api.HoldApplication, "{}")}, 0, "Dry run of the hold of /shop on all workers. New sessions would fail.\n"},
 	})
 }
 
 func TestPermissionIsCheckedOnceForEachBalancer(t *testing.T) {
-	registered := []admin.Worker{{Route: "a1", Balancer: "a"}, {Route: "a2", Balancer: "a"}, {Route: "b1", Balancer: "b"}}
+	registered := []api.Worker{{Route: "a1", Balancer: "a"}, {Route: "a2", Balancer: "a"}, {Route: "b1", Balancer: "b"}}
 	got := oneOfEachBalancer([]string{"a1", "gone1", "a2", "gone2", "b1"}, registered)
 	wantText(t, got, "[a1 gone1 gone2 b1]")
 }

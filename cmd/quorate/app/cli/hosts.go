@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func hostsCommand(g *globals) *cobra.Command {
@@ -24,7 +25,7 @@ receive an error instead of reaching another site.`,
   quorate hosts -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, raw, err := admin.ListHosts.Call(cmd.Context(), g.client, endpoint.None{})
+			list, raw, err := api.ListHosts.Call(cmd.Context(), g.client, endpoint.None{})
 			if err != nil {
 				return err
 			}
@@ -41,7 +42,7 @@ receive an error instead of reaching another site.`,
 	return c
 }
 
-func printHosts(w io.Writer, list *admin.Hosts) {
+func printHosts(w io.Writer, list *api.Hosts) {
 	if len(list.Hosts) == 0 {
 		fmt.Fprintln(w, "No host names are remembered.")
 		return
@@ -75,7 +76,7 @@ longer use it, or if those workers should serve it.`,
   quorate hosts forget a.example.org "*.a.example.org"`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			done, raw, err := admin.ForgetHosts.Call(cmd.Context(), g.client, admin.ForgetHostsRequest{Hosts: args, Reason: reason})
+			done, raw, err := api.ForgetHosts.Call(cmd.Context(), g.client, api.ForgetHostsRequest{Hosts: args, Reason: reason})
 			if err != nil {
 				return fmt.Errorf("hosts forget: %w", err)
 			}

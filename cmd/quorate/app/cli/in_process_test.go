@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestTrafficCommandUsesTheTransportAndOnlyReturnsItsError(t *testing.T) {
-	replica := stubs{on(admin.ReleaseWorker, "{}", 409), listing(shopWorker("w1"))}
+	replica := stubs{on(api.ReleaseWorker, "{}", 409), listing(shopWorker("w1"))}
 	var output strings.Builder
 	args := strings.Fields("release w1 w2 --addr 127.0.0.1:1")
 	err := RunTrafficCommand(t.Context(), handlerTransport{replica.handler()}, args, &output)

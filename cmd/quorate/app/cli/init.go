@@ -3,10 +3,11 @@ package cli
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func initCommand(g *globals) *cobra.Command {
@@ -24,7 +25,7 @@ a replica that cannot reach the existing cluster. Run it only once.`,
 		Example: "  quorate init\n  quorate init --addr 10.0.0.11:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, raw, err := admin.InitCluster.Call(cmd.Context(), g.client, endpoint.None{})
+			_, raw, err := api.InitCluster.Call(cmd.Context(), g.client, endpoint.None{})
 			if err != nil {
 				return err // the replica's message names the operation
 			}

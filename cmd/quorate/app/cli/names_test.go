@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -80,7 +80,7 @@ func TestEveryChangingRouteIsTestedWithMisspelledNames(t *testing.T) {
 	var description struct {
 		Paths map[string]map[string]json.RawMessage
 	}
-	servertest.Start(t).Call(t, admin.GetOpenAPI.Describe().Pattern(), "").Decode(t, http.StatusOK, &description)
+	servertest.Start(t).Call(t, api.GetOpenAPI.Describe().Pattern(), "").Decode(t, http.StatusOK, &description)
 	var changing []string
 	for path, methods := range description.Paths {
 		for method := range methods {
@@ -221,7 +221,7 @@ func (x sites) send(t *testing.T, text string) (isDone bool, output string) {
 // events returns what operators have changed, without the number of the run.
 func (x sites) events(t *testing.T) (list []string) {
 	for line := range strings.Lines(runAgainst(x.s, "events --since 1 -o json").want(t, 0).stdout) {
-		var e admin.Event
+		var e api.Event
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatalf("%q: %v", line, err)
 		}

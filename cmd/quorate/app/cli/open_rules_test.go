@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -22,7 +22,7 @@ func TestRuleThatDoesNotProtectNeedsForce(t *testing.T) {
 	runAgainst(s, apply).want(t, 1, "sites.yaml:2", effect, "Omit the rule's hosts", "--force")
 	runAgainst(s, apply+" --dry-run").want(t, 3, effect, "requires --force")
 
-	var forced admin.Settings
+	var forced api.Settings
 	s.Call(t, "POST /api/v1/settings?force=true", "shared: {"+ruleOfOneHost+"}").Decode(t, http.StatusOK, &forced)
 	s.Get(t, "/admin", "Host: a.example").Want(t, http.StatusForbidden)
 	s.Get(t, "/admin", "Host: 192.0.2.1").Want(t, http.StatusOK)

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestStatusDoesNotAdviseRemovingAWorkerBehindAPartition(t *testing.T) {
-	s := &admin.Status{Workers: admin.WorkerSums{Unasked: []string{"lb3"}, Trouble: []admin.WorkerTrouble{{Route: "w1", Status: "unreachable"}}}}
+	s := &api.Status{Workers: api.WorkerSums{Unasked: []string{"lb3"}, Trouble: []api.WorkerTrouble{{Route: "w1", Status: "unreachable"}}}}
 	var out strings.Builder
 	printStatus(&out, s, nil, time.Now(), false)
 	if text := out.String(); !strings.Contains(text, "Check the network to lb3") || strings.Contains(text, "quorate workers remove") {
@@ -21,7 +21,7 @@ func TestStatusDoesNotAdviseRemovingAWorkerBehindAPartition(t *testing.T) {
 }
 
 func TestDrainProgressNamesPartitionedReplicas(t *testing.T) {
-	got := new(drainer).describeProgress(admin.Drain{Partitioned: []string{"lb3"}}, nil)
+	got := new(drainer).describeProgress(api.Drain{Partitioned: []string{"lb3"}}, nil)
 	if want := "lb3 may be partitioned and still send requests"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
@@ -59,7 +59,7 @@ func TestApplicationDrainWaitsWhileAPartitionedReplicaIsSilent(t *testing.T) {
 }
 
 func TestStatusDoesNotAdviseRemovingAnAwaitedWorker(t *testing.T) {
-	s := &admin.Status{Workers: admin.WorkerSums{Trouble: []admin.WorkerTrouble{{Route: "w1", Status: "unreachable", Awaited: true}}}}
+	s := &api.Status{Workers: api.WorkerSums{Trouble: []api.WorkerTrouble{{Route: "w1", Status: "unreachable", Awaited: true}}}}
 	var out strings.Builder
 	printStatus(&out, s, nil, time.Now(), false)
 	if text := out.String(); !strings.Contains(text, "  A running worker returns") || strings.Contains(text, "quorate workers remove") {

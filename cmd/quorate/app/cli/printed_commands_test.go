@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/shelltest"
@@ -50,7 +50,7 @@ func TestPrintedCommandsCanBeCopied(t *testing.T) {
 		check(held("why", "/own/"), "To end a drain or hold: ", "quorate release", "", name)
 		check(running("hold", "--", name), "To release: ", "quorate release", "", name)
 		check(closed("workers", "--", name), "To release: ", "quorate release", "context", path)
-		check(reregistrationNote(admin.Worker{Route: name}), "and run: ", "quorate hold", "", name)
+		check(reregistrationNote(api.Worker{Route: name}), "and run: ", "quorate hold", "", name)
 		check(restartAdvice([]string{name}, nil), "or remove it: ", "quorate workers remove", "", name)
 		if name == "remove" || name == "-x" || name == "a!b" { // `quorate why` parses its argument as a host, so test only names that it accepts
 			check(running("why", "--", name), "To inspect it: ", "quorate workers", "", name)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -80,27 +80,27 @@ or secrets. The command needs the admin role.`,
 			return nil
 		},
 	}
-	c.Flags().DurationVar(&duration, "duration", admin.DefaultProfileSeconds*time.Second, "`TIME` to record a cpu or mutex profile, from 1s to 5m")
+	c.Flags().DurationVar(&duration, "duration", api.DefaultProfileSeconds*time.Second, "`TIME` to record a cpu or mutex profile, from 1s to 5m")
 	g.addClientFlags(c)
 	return c
 }
 
 // profileRequest returns the request for a kind of profile, and how long the replica will record.
 func profileRequest(kind string, duration time.Duration) (_ endpoint.Request, period time.Duration, _ error) {
-	const maxDuration = admin.MaxProfileSeconds * time.Second
+	const maxDuration = api.MaxProfileSeconds * time.Second
 	if duration < time.Second || duration > maxDuration || duration%time.Second != 0 {
 		return endpoint.Request{}, 0, fmt.Errorf("--duration must be a whole number of seconds from 1s to %s", textfmt.Duration(maxDuration))
 	}
-	timed := admin.ProfileRequest{Seconds: int(duration / time.Second)}
+	timed := api.ProfileRequest{Seconds: int(duration / time.Second)}
 	switch kind {
 	case "cpu":
-		return admin.GetCPUProfile.Request(timed), duration, nil
+		return api.GetCPUProfile.Request(timed), duration, nil
 	case "mutex":
-		return admin.GetMutexProfile.Request(timed), duration, nil
+		return api.GetMutexProfile.Request(timed), duration, nil
 	case "heap":
-		return admin.GetHeapProfile.Request(endpoint.None{}), 0, nil
+		return api.GetHeapProfile.Request(endpoint.None{}), 0, nil
 	case "goroutine":
-		return admin.GetGoroutineProfile.Request(endpoint.None{}), 0, nil
+		return api.GetGoroutineProfile.Request(endpoint.None{}), 0, nil
 	}
 	return endpoint.Request{}, 0, fmt.Errorf("unknown profile %q: must be cpu, heap, mutex or goroutine", kind)
 }

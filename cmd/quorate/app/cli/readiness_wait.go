@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -24,23 +24,23 @@ type readinessWait struct {
 	elapsed    time.Duration // the part of the timeout that has passed before the wait
 
 	// staysOut is optional, and ends the wait for a worker that is not meant to become ready.
-	staysOut func(now *admin.Readiness, workers []admin.Worker) bool
+	staysOut func(now *api.Readiness, workers []api.Worker) bool
 }
 
 // run calls ready for each worker as soon as it is ready or stays out, with the API response.
-func (r *readinessWait) run(ctx context.Context, workers []string, ready func(worker string, now *admin.Readiness, raw []byte) error) error {
+func (r *readinessWait) run(ctx context.Context, workers []string, ready func(worker string, now *api.Readiness, raw []byte) error) error {
 	p := textfmt.NewProgress(r.g.stderr)
 	defer p.End()
 	readySince := map[string]time.Time{}
 	for began := time.Now().Add(-r.elapsed); ; {
 		var left, reasons []string
 		settling := false
-		listed := sync.OnceValue(func() []admin.Worker {
+		listed := sync.OnceValue(func() []api.Worker {
 			list, _ := r.g.client.workers(ctx) // after an error, the next round tries again
 			return list.Workers
 		})
 		for _, name := range workers {
-			now, raw, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: name, Context: r.path, Alias: r.aliases[name], IfReleased: r.ifReleased})
+			now, raw, err := api.GetWorkerReadiness.Call(ctx, r.g.client, api.ReadinessRequest{Route: name, Context: r.path, Alias: r.aliases[name], IfReleased: r.ifReleased})
 			why := now.Why()
 			switch {
 			case err != nil && (ctx.Err() != nil || !isTransient(err)):

@@ -5,11 +5,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestWorkerMustStayReadyToSettle(t *testing.T) {
-	ready, unready := admin.Readiness{Ready: true}, admin.Readiness{}
+	ready, unready := api.Readiness{Ready: true}, api.Readiness{}
 	for name, c := range map[string]struct {
 		responses []any // one every 500 ms
 		want      time.Duration
@@ -19,10 +19,10 @@ func TestWorkerMustStayReadyToSettle(t *testing.T) {
 		"ready just before timeout": {[]any{unready, unready, unready, ready}, 4500 * time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			g, _ := stubs{on(admin.GetWorkerReadiness, c.responses...)}.connect()
+			g, _ := stubs{on(api.GetWorkerReadiness, c.responses...)}.connect()
 			wait := readinessWait{g: g, settle: 3 * time.Second, timeout: 2 * time.Second}
 			began := time.Now()
-			err := wait.run(t.Context(), []string{"w1"}, func(string, *admin.Readiness, []byte) error { return nil })
+			err := wait.run(t.Context(), []string{"w1"}, func(string, *api.Readiness, []byte) error { return nil })
 			if took := time.Since(began); err != nil || took != c.want {
 				t.Errorf("%s: got %v after %s, want success after %s", name, err, took, c.want)
 			}

@@ -10,12 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 // releaser holds the flags of the release command.
@@ -118,9 +119,9 @@ type releasedWorker struct {
 // release of their zone. With --wait, an unknown worker may still be starting, and is no error.
 func (r *releaser) releaseEach(ctx context.Context, workers []string) (released []releasedWorker, err error) {
 	var kept []string
-	var status admin.Status
+	var status api.Status
 	if r.ForZone {
-		status, _, _ = admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{})
+		status, _, _ = api.GetStatus.Call(ctx, r.g.client, api.AtRequest{})
 	}
 	for _, r.worker = range workers {
 		raw, now, err := r.send(ctx, r.g, releaseIntent)
@@ -150,11 +151,11 @@ func (r *releaser) releaseEach(ctx context.Context, workers []string) (released 
 
 // isHoldOfTarget reports whether a hold, which can be nil, is that of the target itself. For an application
 // without a hold, the response to a release has that of the whole worker.
-func (r *releaser) isHoldOfTarget(h *admin.Hold, before *admin.Status) bool {
+func (r *releaser) isHoldOfTarget(h *api.Hold, before *api.Status) bool {
 	if h == nil || r.Path == "" {
 		return h != nil
 	}
-	return !slices.ContainsFunc(before.Workers.Holds, func(i admin.Intent) bool {
+	return !slices.ContainsFunc(before.Workers.Holds, func(i api.Intent) bool {
 		return i.Route == r.worker && i.Context == "" && i.Hold.Since.Equal(h.Since)
 	})
 }
@@ -188,11 +189,11 @@ func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error
 }
 
 // losingVersions are the applications of a worker that stay out of service after its release.
-type losingVersions []admin.LosingVersion
+type losingVersions []api.LosingVersion
 
 // notLiveOf returns those that the target's --context selects, and that no release can return to service.
 func (k losingVersions) notLiveOf(i *holdTarget) losingVersions {
-	return slices.DeleteFunc(slices.Clone(k), func(v admin.LosingVersion) bool {
+	return slices.DeleteFunc(slices.Clone(k), func(v api.LosingVersion) bool {
 		isOtherSite := i.Alias != "" && v.Alias != "" && !strings.EqualFold(i.Alias, v.Alias)
 		return v.Context != i.Path || isOtherSite
 	})
@@ -232,9 +233,9 @@ func (i *holdTarget) describeRelease(earlier []holdTarget, known bool) (done, mo
 }
 
 // describeService says whether the target accepts new sessions.
-func (i *holdTarget) describeService(workers []admin.Worker) string {
+func (i *holdTarget) describeService(workers []api.Worker) string {
 	if i.worker != "" {
-		if at := slices.IndexFunc(workers, func(w admin.Worker) bool { return w.Route == i.worker }); at >= 0 {
+		if at := slices.IndexFunc(workers, func(w api.Worker) bool { return w.Route == i.worker }); at >= 0 {
 			return i.describeServiceOn(&workers[at])
 		}
 		return "it is not currently registered"
@@ -251,7 +252,7 @@ func (i *holdTarget) describeService(workers []admin.Worker) string {
 }
 
 // describeServiceOn is describeService for a registered worker, which can be usable only for other applications.
-func (i *holdTarget) describeServiceOn(w *admin.Worker) string {
+func (i *holdTarget) describeServiceOn(w *api.Worker) string {
 	if i.Path == "" || !w.Usable {
 		return w.Why
 	}
@@ -270,7 +271,7 @@ func (i *holdTarget) describeServiceOn(w *admin.Worker) string {
 	return cmp.Or(obstacle, w.Why)
 }
 
-func countUsableWorkers(workers []admin.Worker, id appid.ID) (usable int) {
+func countUsableWorkers(workers []api.Worker, id appid.ID) (usable int) {
 	serving := workersOf(workers, id)
 	for _, x := range applicationsOf(workers) {
 		if serving[x.Workers[0].Route] && id.Selects(x.Aliases, fsm.Path(x.Path)) {
@@ -281,7 +282,7 @@ func countUsableWorkers(workers []admin.Worker, id appid.ID) (usable int) {
 }
 
 // holdsIn returns the drains and holds that apply to the target's worker or to all workers.
-func (i *holdTarget) holdsIn(list *admin.Workers) (all []holdTarget) {
+func (i *holdTarget) holdsIn(list *api.Workers) (all []holdTarget) {
 	for _, x := range slices.Concat(list.Away, list.Applications) {
 		if x.Route == "" || x.Route == i.worker {
 			all = append(all, holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias})

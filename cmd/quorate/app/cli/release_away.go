@@ -6,13 +6,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 )
 
 // selectAway returns the group's workers among those that are held and not registered. It warns about
 // those that could belong to it. The records are the result of findRecords.
-func (i *holdTarget) selectAway(g *globals, away []admin.Away, records map[string]admin.Worker) (names []string) {
+func (i *holdTarget) selectAway(g *globals, away []api.Away, records map[string]api.Worker) (names []string) {
 	unknown := map[string][]string{} // by the missing fact
 	for _, a := range away {
 		hasOtherHold := i.Path != "" && a.Context != i.Path
@@ -47,9 +47,9 @@ func (i *holdTarget) selectAway(g *globals, away []admin.Away, records map[strin
 
 // findRecords returns, by name, how absent workers were registered while they were drained or held. The list of
 // workers lacks their balancer, and has their domain for only a few minutes.
-func (w workerGroup) findRecords(ctx context.Context, g *globals, away []admin.Away) map[string]admin.Worker {
-	records := map[string]admin.Worker{}
-	latestFirst := func(a, b admin.Away) int { return b.Hold.Since.Compare(a.Hold.Since) }
+func (w workerGroup) findRecords(ctx context.Context, g *globals, away []api.Away) map[string]api.Worker {
+	records := map[string]api.Worker{}
+	latestFirst := func(a, b api.Away) int { return b.Hold.Since.Compare(a.Hold.Since) }
 	for _, a := range slices.SortedFunc(slices.Values(away), latestFirst) {
 		_, hasRecord := records[a.Route]
 		needsRecord := w.balancer != "" || (w.domain != "" && a.Domain == "")
@@ -66,8 +66,8 @@ func (w workerGroup) findRecords(ctx context.Context, g *globals, away []admin.A
 }
 
 // workersAt returns the workers at an earlier time, or nil if the replica's history cannot provide them.
-func (g *globals) workersAt(ctx context.Context, t time.Time) []admin.Worker {
-	list, _, err := admin.ListWorkers.Call(ctx, g.client, admin.AtRequest{At: history.Moment{Time: t}.String()})
+func (g *globals) workersAt(ctx context.Context, t time.Time) []api.Worker {
+	list, _, err := api.ListWorkers.Call(ctx, g.client, api.AtRequest{At: history.Moment{Time: t}.String()})
 	if err != nil {
 		return nil
 	}

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // previewEach prints what the release of each worker would end.
 func (r *releaser) previewEach(ctx context.Context, workers []string) error {
-	status, _, err := admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{})
+	status, _, err := api.GetStatus.Call(ctx, r.g.client, api.AtRequest{})
 	if err != nil {
 		return fmt.Errorf("release: %w", err)
 	}
@@ -37,12 +37,12 @@ func (r *releaser) findKept(ctx context.Context) (losingVersions, error) {
 	if r.Path != "" || r.WorkerOnly {
 		return nil, nil
 	}
-	now, _, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: r.worker})
+	now, _, err := api.GetWorkerReadiness.Call(ctx, r.g.client, api.ReadinessRequest{Route: r.worker})
 	return losingVersions(now.Losing), err
 }
 
 // describeEnding lists those of the cluster's drains and holds that the release would end.
-func (r *releaser) describeEnding(holds []admin.Intent) string {
+func (r *releaser) describeEnding(holds []api.Intent) string {
 	var ended []string
 	for _, h := range holds {
 		held := holdTarget{worker: h.Route, Path: h.Context, Alias: h.Alias}

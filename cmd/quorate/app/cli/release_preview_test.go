@@ -3,13 +3,13 @@ package cli
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestPreviewOfAReleaseListsTheHoldsOfItsWorker(t *testing.T) {
-	holds := []admin.Intent{
-		{Route: "w2", Context: "/shop", Alias: "a.example", Hold: admin.Hold{Mode: "drain"}},
-		{Route: "w1", Context: "/shop", Alias: "b.example", Hold: admin.Hold{Mode: "drain"}},
+	holds := []api.Intent{
+		{Route: "w2", Context: "/shop", Alias: "a.example", Hold: api.Hold{Mode: "drain"}},
+		{Route: "w1", Context: "/shop", Alias: "b.example", Hold: api.Hold{Mode: "drain"}},
 	}
 	r := &releaser{holdTarget: holdTarget{worker: "w1"}}
 	wantText(t, r.describeEnding(holds), "It would end:\n- b.example/shop of w1: drain...")
@@ -18,7 +18,7 @@ func TestPreviewOfAReleaseListsTheHoldsOfItsWorker(t *testing.T) {
 }
 
 func TestPreviewOfAReleaseNeedsTheReadinessOnlyForAWholeWorker(t *testing.T) {
-	replica := stubs{on(admin.GetStatus, "{}"), on(admin.ReleaseWorker, "{}"), listing(shopWorker("w1"))}
+	replica := stubs{on(api.GetStatus, "{}"), on(api.ReleaseWorker, "{}"), listing(shopWorker("w1"))}
 	runStubbed(t, []stubbedCommand{
 		{"release w1 --dry-run", replica, 1, "quorate: release: lb1: refused\n"},
 		{"release w1 --dry-run --context /shop", replica, 0, "Dry run of the release of /shop of w1. The status lists no drain or hold that it would end.\n"},

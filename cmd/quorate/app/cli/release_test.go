@@ -3,14 +3,14 @@ package cli
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/test/servertest"
 )
 
 func TestReleaseStopsAtTheFirstError(t *testing.T) {
 	const refused = "quorate: release: lb1: refused\n"
-	replica := stubs{on(admin.ReleaseWorker, "{}", 409, "{}"), listing(shopWorker("w1"))}
+	replica := stubs{on(api.ReleaseWorker, "{}", 409, "{}"), listing(shopWorker("w1"))}
 	runStubbed(t, []stubbedCommand{
 		{"release w1 w2 w3", replica, 1, "w1 was not held or draining: accepts new sessions.\n" + refused},
 		{"release w1 w2 w3 --wait", replica, 1, refused},

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/eligibility"
@@ -23,7 +23,7 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 	}
 	wait := readinessWait{g: r.g, path: r.awaited.Path, aliases: map[string]string{}, timeout: r.timeout}
 	if r.Path == "" {
-		wait.staysOut = func(now *admin.Readiness, workers []admin.Worker) bool {
+		wait.staysOut = func(now *api.Readiness, workers []api.Worker) bool {
 			return now.Responds != nil && *now.Responds && r.staysOut(now, workers)
 		}
 	}
@@ -38,7 +38,7 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 	began := time.Now()
 	maintenance := r.watchMaintenance(ctx)
 	mayHaveSites := r.awaited.Alias == "" // a host already requires its site
-	return wait.run(ctx, names, func(worker string, now *admin.Readiness, raw []byte) error {
+	return wait.run(ctx, names, func(worker string, now *api.Readiness, raw []byte) error {
 		r.worker = worker
 		result := "released, and accepts new sessions after " + textfmt.Duration(time.Since(began))
 		if !now.Ready && r.waitFor != "" {
@@ -51,7 +51,7 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 		}
 		if mayHaveSites {
 			list, _ := r.g.client.workers(ctx) // an error only skips the warning
-			mayHaveSites = slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.HasSites })
+			mayHaveSites = slices.ContainsFunc(list.Workers, func(w api.Worker) bool { return w.HasSites })
 			r.warnIfOutsideSites(worker, list.Workers)
 		}
 		return r.g.printResult(raw, "%s %s.%s", r, result, losingVersions(now.Losing).describe())
@@ -60,8 +60,8 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 
 // warnIfOutsideSites warns if a worker serves no declared site, although the workers of one have an awaited path. It
 // may have lost its balancer, or be meant for undeclared hosts.
-func (r *releaser) warnIfOutsideSites(worker string, workers []admin.Worker) {
-	at := slices.IndexFunc(workers, func(w admin.Worker) bool { return w.Route == worker })
+func (r *releaser) warnIfOutsideSites(worker string, workers []api.Worker) {
+	at := slices.IndexFunc(workers, func(w api.Worker) bool { return w.Route == worker })
 	if at < 0 || workers[at].HasSites {
 		return
 	}
@@ -95,10 +95,10 @@ func (r *releaser) watchMaintenance(ctx context.Context) func(worker string) str
 		var sentences []string
 		for _, h := range list.Applications {
 			held := holdTarget{Path: h.Context, Alias: h.Alias}
-			isAffected := func(c admin.Context) bool {
+			isAffected := func(c api.Context) bool {
 				return r.awaits(&c) && held.application().Selects(c.Aliases, fsm.Path(c.Path))
 			}
-			if slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Route == worker && slices.ContainsFunc(w.Contexts, isAffected) }) {
+			if slices.ContainsFunc(list.Workers, func(w api.Worker) bool { return w.Route == worker && slices.ContainsFunc(w.Contexts, isAffected) }) {
 				sentences = append(sentences, fmt.Sprintf("%s is still held or draining. To end that, run `%s`", &held, held.releaseCommandLine()))
 			}
 		}
@@ -107,15 +107,15 @@ func (r *releaser) watchMaintenance(ctx context.Context) func(worker string) str
 }
 
 // awaits reports whether the command waits for a context.
-func (r *releaser) awaits(c *admin.Context) bool {
+func (r *releaser) awaits(c *api.Context) bool {
 	return r.awaited.Path == "" || r.awaited.application().Selects(c.Aliases, fsm.Path(c.Path))
 }
 
 // staysOut reports whether a worker is back, and the release has kept all awaited applications out of service.
 // They will accept no new sessions, however long the command waits.
-func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
+func (r *releaser) staysOut(now *api.Readiness, workers []api.Worker) bool {
 	kept := losingVersions(now.Losing)
-	at := slices.IndexFunc(workers, func(w admin.Worker) bool { return w.Route == now.Route })
+	at := slices.IndexFunc(workers, func(w api.Worker) bool { return w.Route == now.Route })
 	if at < 0 || workers[at].Hold != nil {
 		return false
 	}
@@ -134,9 +134,9 @@ func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
 }
 
 // covers reports whether one of the holds applies to c, and not to another site at the same path.
-func (k losingVersions) covers(c *admin.Context) bool {
+func (k losingVersions) covers(c *api.Context) bool {
 	selects := func(alias, path string) bool {
 		return appid.ID{Host: alias, Path: fsm.Path(path)}.Selects(c.Aliases, fsm.Path(c.Path))
 	}
-	return slices.ContainsFunc(k, func(v admin.LosingVersion) bool { return selects(v.Alias, v.Context) })
+	return slices.ContainsFunc(k, func(v api.LosingVersion) bool { return selects(v.Alias, v.Context) })
 }

@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/eligibility"
 )
 
@@ -22,9 +22,9 @@ func TestWaitEndsOnlyForALosingVersionWhoseWorkerIsBack(t *testing.T) {
 		"frozen":                {"", eligibility.Silent, false},
 	} {
 		r := releaser{awaited: holdTarget{Alias: "a.example", Path: "/shop"}}
-		now := admin.Readiness{Route: "old", Losing: []admin.LosingVersion{{Context: "/shop", Alias: c.losingAlias}}}
-		shop := admin.Context{Path: "/shop", Aliases: []string{"a.example", "www.a.example"}, Hold: &admin.Hold{}, Obstacles: eligibility.Held | c.obstacles}
-		if got := r.staysOut(&now, []admin.Worker{{Route: "old", Contexts: []admin.Context{shop}}}); got != c.want {
+		now := api.Readiness{Route: "old", Losing: []api.LosingVersion{{Context: "/shop", Alias: c.losingAlias}}}
+		shop := api.Context{Path: "/shop", Aliases: []string{"a.example", "www.a.example"}, Hold: &api.Hold{}, Obstacles: eligibility.Held | c.obstacles}
+		if got := r.staysOut(&now, []api.Worker{{Route: "old", Contexts: []api.Context{shop}}}); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/server"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -45,11 +45,11 @@ it.`,
 			if logs {
 				return g.reopenLogs(cmd.Context())
 			}
-			reload := func() (admin.ReloadResult, []byte, error) {
-				return admin.ReloadConfiguration.Call(cmd.Context(), g.client, endpoint.None{})
+			reload := func() (api.ReloadResult, []byte, error) {
+				return api.ReloadConfiguration.Call(cmd.Context(), g.client, endpoint.None{})
 			}
 			if cmd.Flags().Changed("pid") {
-				reload = func() (admin.ReloadResult, []byte, error) { return reloadProcess(cmd.Context(), pid) }
+				reload = func() (api.ReloadResult, []byte, error) { return reloadProcess(cmd.Context(), pid) }
 			}
 			result, raw, err := reload()
 			if err != nil {
@@ -98,7 +98,7 @@ const reloadSocketTimeout = time.Minute
 
 // reloadProcess reloads a replica through its reload socket. If that does not respond, as in 0.9.0 or during a
 // restart, it sends SIGHUP, and fails because the result is unknown.
-func reloadProcess(ctx context.Context, pid int) (admin.ReloadResult, []byte, error) {
+func reloadProcess(ctx context.Context, pid int) (api.ReloadResult, []byte, error) {
 	var response server.ReloadResponse
 	if pid <= 0 {
 		return response.Result, nil, usageError{errors.New("--pid must be the ID of the replica's process")}
@@ -136,7 +136,7 @@ func reloadBySignal(pid int) error {
 }
 
 func (g *globals) reopenLogs(ctx context.Context) error {
-	_, raw, err := admin.ReopenLogs.Call(ctx, g.client, endpoint.None{})
+	_, raw, err := api.ReopenLogs.Call(ctx, g.client, endpoint.None{})
 	if err != nil {
 		return fmt.Errorf("reload: %w", err)
 	}

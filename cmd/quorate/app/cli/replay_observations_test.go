@@ -10,7 +10,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
@@ -20,8 +20,8 @@ import (
 func TestReplayCommandsUseTheObservations(t *testing.T) {
 	dir := historytest.Incident(t)
 	later := historytest.Observe(t, dir, "lb1", "21:40:00")
-	later.See("21:40:10", 6, admin.Event{Op: observation.Slow, Route: "app-1"}, admin.Event{Op: observation.Lost, Route: "app-2", Flapping: true},
-		admin.Event{Op: observation.Override, Route: "blog-1", Context: "/blog", Code: "STOP"})
+	later.See("21:40:10", 6, api.Event{Op: observation.Slow, Route: "app-1"}, api.Event{Op: observation.Lost, Route: "app-2", Flapping: true},
+		api.Event{Op: observation.Override, Route: "blog-1", Context: "/blog", Code: "STOP"})
 	later.Count("21:40:00", observation.Traffic{Context: "/shop", Requests: 100, Abandoned: 10}).Stop("21:41:00", 6)
 	const day = "2026-11-24T"
 	for _, c := range []struct {
@@ -102,7 +102,7 @@ func TestReplayCommandsUseTheObservations(t *testing.T) {
 func TestFollowingTheLogPrintsEachObservationOnce(t *testing.T) {
 	dir := historytest.Incident(t)
 	synctest.Test(t, func(t *testing.T) {
-		lost := func(worker string) admin.Event { return admin.Event{Op: observation.Lost, Route: worker} }
+		lost := func(worker string) api.Event { return api.Event{Op: observation.Lost, Route: worker} }
 		lb1 := historytest.Observe(t, dir, "lb1", "21:40:00").See("21:40:10", 6, lost("at-start"))
 		lb2 := historytest.Observe(t, dir, "lb2", "21:40:00").See("21:40:02", 6, lost("too-early"))
 		time.Sleep(time.Until(historytest.At("21:40:20")))
@@ -171,7 +171,7 @@ func TestReportCoversBothEntriesAndObservations(t *testing.T) {
 func TestReplayOmitsUnlistedObservations(t *testing.T) {
 	dir := historytest.Sample(t)
 	t.Chdir(dir)
-	historytest.Observe(t, dir, "lb1", "21:09:39").See("21:09:41", 8412, admin.Event{Op: observation.Checked, Route: "app-1"})
+	historytest.Observe(t, dir, "lb1", "21:09:39").See("21:09:41", 8412, api.Event{Op: observation.Checked, Route: "app-1"})
 	if r := runOffline("replay log --dir .").want(t, 0, "START"); strings.Contains(r.stdout, observation.Checked) {
 		t.Errorf("the log lists a check:\n%s", r.stdout)
 	}

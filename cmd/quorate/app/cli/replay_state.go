@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
@@ -17,7 +19,6 @@ import (
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode/archive"
-	"github.com/spf13/cobra"
 )
 
 func replayStateCommand(r *replay) *cobra.Command {
@@ -47,7 +48,7 @@ replica was observing at that time, and "suspect" if the replicas disagreed.`,
 			w.Zones = clusterstatus.PastZones(past)
 			if r.output == "json" {
 				return r.printJSON(struct {
-					admin.Workers
+					api.Workers
 					Observers []string              `json:"observers,omitempty"`
 					Observed  []observation.Finding `json:"observed,omitempty"`
 				}{w, past.Picture.Replicas(), past.Picture.Findings()})
@@ -107,11 +108,11 @@ func (r *replay) openArchiveAt(flag, at string) (*archive.Reader, history.Moment
 	return a, m, nil
 }
 
-func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour) error {
+func printState(out io.Writer, list *api.Workers, at string, c textfmt.Colour) error {
 	zones := zoneColumn(list.Zones != nil)
 	workers := textfmt.Table{Head: zones.insert("ZONE", "WORKER", "ADDRESS", "LOAD", "STATUS"), Right: map[string]bool{"LOAD": true}}
 	contexts := textfmt.Table{Head: []string{"WORKER", "CONTEXT", "ALIASES", "STATUS"}}
-	slices.SortFunc(list.Workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	slices.SortFunc(list.Workers, func(a, b api.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	for _, w := range list.Workers {
 		workers.Add(zones.insert(w.Zone, w.Route, w.Address(), strconv.Itoa(w.Load), colourStatus(w.ShownStatus(), c))...)
 		if !isServingNormally(w) {

@@ -12,7 +12,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -187,15 +187,15 @@ func (s *stepper) showEntry(index uint64) error {
 }
 
 // showObservations shows all observations of the same instant as e, with the current entry's state.
-func (s *stepper) showObservations(e *admin.Event) {
+func (s *stepper) showObservations(e *api.Event) {
 	state, earlier := s.now.State, e.Time.Add(-time.Millisecond)
 	s.isObserved = true
 	s.before = history.NewPast(state, s.entry.Index, earlier, s.observations.At(earlier))
 	s.now = history.NewPast(state, s.entry.Index, e.Time, s.observations.After(e))
-	s.describe(slices.DeleteFunc(slices.Collect(s.observations.Events(e.Time, e.Time)), func(e admin.Event) bool { return !s.isShown(&e) }))
+	s.describe(slices.DeleteFunc(slices.Collect(s.observations.Events(e.Time, e.Time)), func(e api.Event) bool { return !s.isShown(&e) }))
 }
 
-func (s *stepper) describe(events []admin.Event) {
+func (s *stepper) describe(events []api.Event) {
 	s.events = nil
 	for _, e := range events {
 		text := strings.Join(textfmt.NonEmpty(e.Op, e.Route, e.Context, e.Detail), " ")
@@ -230,7 +230,7 @@ func (s *stepper) stepForward() {
 }
 
 // show shows the entry at index, or an observation after it, unless there is an error.
-func (s *stepper) show(index uint64, observed *admin.Event, err error) {
+func (s *stepper) show(index uint64, observed *api.Event, err error) {
 	if err == nil {
 		err = s.showEntry(index)
 	}
@@ -276,7 +276,7 @@ func (s *stepper) lastMatchBefore(end uint64) (found uint64) {
 }
 
 // lastObservation returns the last one of a period that matches the filter, or nil.
-func (s *stepper) lastObservation(from, to time.Time) (last *admin.Event) {
+func (s *stepper) lastObservation(from, to time.Time) (last *api.Event) {
 	for e := range s.observations.Events(from, to) {
 		if s.isShown(&e) {
 			last = &e
@@ -285,12 +285,12 @@ func (s *stepper) lastObservation(from, to time.Time) (last *admin.Event) {
 	return last
 }
 
-func (s *stepper) isShown(e *admin.Event) bool {
+func (s *stepper) isShown(e *api.Event) bool {
 	return observation.IsListed(e) && strings.Contains(e.Route, s.workerFilter)
 }
 
 func (s *stepper) matchesFilter(r *archive.Record) bool {
-	return slices.ContainsFunc(history.Events(r, 0), func(e admin.Event) bool { return s.isShown(&e) })
+	return slices.ContainsFunc(history.Events(r, 0), func(e api.Event) bool { return s.isShown(&e) })
 }
 
 // stepperRow is one line in the table of workers and contexts.
@@ -308,7 +308,7 @@ func (s *stepper) buildRows() []stepperRow {
 	}
 	list := s.now.Workers().Workers
 	for _, was := range s.before.Workers().Workers {
-		i := slices.IndexFunc(list, func(w admin.Worker) bool { return w.Route == was.Route })
+		i := slices.IndexFunc(list, func(w api.Worker) bool { return w.Route == was.Route })
 		if i < 0 {
 			was.Status, was.Contexts = "removed", nil
 			list = append(list, was)
@@ -324,7 +324,7 @@ func (s *stepper) buildRows() []stepperRow {
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	slices.SortFunc(list, func(a, b api.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	var out []stepperRow
 	for _, w := range list {
 		if !strings.Contains(w.Route, s.workerFilter) {

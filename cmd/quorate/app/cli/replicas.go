@@ -11,12 +11,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func replicasCommand(g *globals) *cobra.Command {
@@ -45,14 +46,14 @@ func replicasCommand(g *globals) *cobra.Command {
 	return c
 }
 
-func printMembers(w io.Writer, s *admin.Status) {
+func printMembers(w io.Writer, s *api.Status) {
 	var last uint64
 	for _, r := range s.Replicas {
 		last = max(last, r.AppliedIndex)
 	}
 	zones := zoneColumn(s.Zones != nil)
 	t := textfmt.Table{Head: zones.insert("ZONE", "REPLICA", "ID", "ROLE", "VOTER", "LAG", "CLUSTER", "VERSION"), Right: map[string]bool{"LAG": true}}
-	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b admin.Replica) int {
+	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b api.Replica) int {
 		return cmp.Or(textfmt.Natural(a.Name, b.Name), textfmt.Natural(a.ID, b.ID))
 	})
 	for _, r := range rows {
@@ -75,7 +76,7 @@ func printMembers(w io.Writer, s *admin.Status) {
 
 // printReplicaStopAdvice prints whether a replica can be stopped now, and the effect on clients and
 // workers.
-func printReplicaStopAdvice(w io.Writer, s *admin.Status) {
+func printReplicaStopAdvice(w io.Writer, s *api.Status) {
 	if s.Cluster.Leader == "" { // the first line of the status already reports the missing leader
 		return
 	}
@@ -126,7 +127,7 @@ ID is permanently banned. The failure tolerance can also drop.`,
 					return membershipError("replicas remove", args[0], err)
 				}
 			}
-			gone, raw, err := admin.RemoveReplica.Call(cmd.Context(), g.client, admin.RemoveReplicaRequest{Replica: args[0], Reason: reason})
+			gone, raw, err := api.RemoveReplica.Call(cmd.Context(), g.client, api.RemoveReplicaRequest{Replica: args[0], Reason: reason})
 			if err != nil {
 				return membershipError("replicas remove", args[0], err)
 			}
@@ -177,7 +178,7 @@ func (g *globals) removalName(ctx context.Context, name string) string {
 // waitForRemoval polls for up to ten seconds until the queried replica no longer lists the removed
 // one, and any available non-voter has been promoted. It returns a nil status if the queried
 // replica is the removed one or does not respond.
-func waitForRemoval(ctx context.Context, g *globals, gone string) (*admin.Status, error) {
+func waitForRemoval(ctx context.Context, g *globals, gone string) (*api.Status, error) {
 	p := textfmt.NewProgress(g.stderr)
 	defer p.End()
 	for end := time.Now().Add(10 * time.Second); ; {
@@ -185,8 +186,8 @@ func waitForRemoval(ctx context.Context, g *globals, gone string) (*admin.Status
 		if err != nil || s.Replica.ID == gone {
 			return nil, ctx.Err()
 		}
-		next := slices.IndexFunc(s.Replicas, func(r admin.Replica) bool { return !r.Voter && r.Reachable && r.ID != gone })
-		known := slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.ID == gone })
+		next := slices.IndexFunc(s.Replicas, func(r api.Replica) bool { return !r.Voter && r.Reachable && r.ID != gone })
+		known := slices.ContainsFunc(s.Replicas, func(r api.Replica) bool { return r.ID == gone })
 		left := time.Until(end)
 		awaitsPromotion := s.Cluster.Voters < s.Cluster.WantedVoters && next >= 0
 		isSettled := !known && !awaitsPromotion
@@ -204,13 +205,13 @@ func waitForRemoval(ctx context.Context, g *globals, gone string) (*admin.Status
 
 // removedText describes the removal of a replica and the resulting failure tolerance. The status s
 // is from after the removal, or nil if it is unknown.
-func removedText(gone admin.Removed, s *admin.Status) string {
+func removedText(gone api.Removed, s *api.Status) string {
 	name := gone.Name
 	if s != nil {
 		gone.Voters = s.Cluster.Voters
 		gone.WantedVoters = s.Cluster.WantedVoters
 		gone.FailureTolerance = s.Cluster.FailureTolerance
-		if slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Name == gone.Name }) {
+		if slices.ContainsFunc(s.Replicas, func(r api.Replica) bool { return r.Name == gone.Name }) {
 			name += " (" + textfmt.ShortID(gone.ID) + ")" // add the ID, because a replica that rejoined after losing its disk has the same name
 		}
 	}
@@ -231,11 +232,11 @@ func transferCommand(g *globals) *cobra.Command {
 		Example: "  quorate replicas transfer\n  quorate replicas transfer lb1",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q := admin.TransferRequest{Reason: reason}
+			q := api.TransferRequest{Reason: reason}
 			if len(args) == 1 {
 				q.To = args[0]
 			}
-			now, raw, err := admin.TransferLeadership.Call(cmd.Context(), g.client, q)
+			now, raw, err := api.TransferLeadership.Call(cmd.Context(), g.client, q)
 			if err != nil {
 				return membershipError("replicas transfer", q.To, err)
 			}

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // serveMembers serves a status in which lb3 is down, and counts the removals.
@@ -54,10 +54,10 @@ func TestRemovalWithoutATerminalNeedsNoConfirmation(t *testing.T) {
 }
 
 func TestRemovalWaitsForTheEndOfTheMemberAndForAPromotion(t *testing.T) {
-	statusWith := func(voters int, replicas ...admin.Replica) admin.Status {
-		return admin.Status{Cluster: admin.Cluster{Voters: voters, WantedVoters: 3}, Replicas: replicas}
+	statusWith := func(voters int, replicas ...api.Replica) api.Status {
+		return api.Status{Cluster: api.Cluster{Voters: voters, WantedVoters: 3}, Replicas: replicas}
 	}
-	removed, spare := admin.Replica{ID: "gone", Voter: true}, admin.Replica{ID: "spare", Reachable: true}
+	removed, spare := api.Replica{ID: "gone", Voter: true}, api.Replica{ID: "spare", Reachable: true}
 	for name, c := range map[string]struct {
 		responses []any
 		want      time.Duration
@@ -69,7 +69,7 @@ func TestRemovalWaitsForTheEndOfTheMemberAndForAPromotion(t *testing.T) {
 		"no promotion occurs": {[]any{statusWith(2, spare)}, 10 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			g, _ := stubs{on(admin.GetStatus, c.responses...)}.connect()
+			g, _ := stubs{on(api.GetStatus, c.responses...)}.connect()
 			began := time.Now()
 			status, err := waitForRemoval(t.Context(), g, "gone")
 			if took := time.Since(began); status == nil || err != nil || took != c.want {

@@ -12,13 +12,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func requestsCommand(g *globals) *cobra.Command {
@@ -146,11 +147,11 @@ func (g *globals) checkRequestQuery(v url.Values) error {
 
 // searchRequests sends a query that checkRequestQuery has accepted.
 func (g *globals) searchRequests(ctx context.Context, v url.Values) (requestlog.Result, []byte, error) {
-	var q admin.RequestSearch
+	var q api.RequestSearch
 	if err := endpoint.DecodeQuery(v, &q); err != nil {
 		return requestlog.Result{}, nil, usageError{err}
 	}
-	return admin.SearchRequests.Call(ctx, g.client, q)
+	return api.SearchRequests.Call(ctx, g.client, q)
 }
 
 func (g *globals) printRequestResult(res *requestlog.Result, raw []byte, v url.Values) {

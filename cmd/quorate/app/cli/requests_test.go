@@ -3,15 +3,15 @@ package cli
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
 )
 
 func TestRequestsExplainsFiltersThatCannotMatch(t *testing.T) {
-	shop, none := listing(shopWorker("w1")), on(admin.SearchRequests, "{}")
+	shop, none := listing(shopWorker("w1")), on(api.SearchRequests, "{}")
 	found := func(kind outcome.Kind) stubs {
-		return stubs{on(admin.SearchRequests, requestlog.Result{Requests: []requestlog.Request{{ID: "r1", Kind: kind}}})}
+		return stubs{on(api.SearchRequests, requestlog.Result{Requests: []requestlog.Request{{ID: "r1", Kind: kind}}})}
 	}
 	const table = "TIME ...\n... r1 ...\n"
 	runStubbed(t, []stubbedCommand{

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -61,31 +61,31 @@ container or a Windows service cannot restart in place.`,
 }
 
 // restart restarts the replica, and returns the result if that is a success.
-func (g *globals) restart(ctx context.Context) (admin.Restart, []byte, error) {
+func (g *globals) restart(ctx context.Context) (api.Restart, []byte, error) {
 	// A replica that hangs must not get the long timeout.
-	if _, _, err := admin.GetRestart.Call(ctx, g.client, endpoint.None{}); err != nil {
-		return admin.Restart{}, nil, err
+	if _, _, err := api.GetRestart.Call(ctx, g.client, endpoint.None{}); err != nil {
+		return api.Restart{}, nil, err
 	}
 	usual := g.client.http.Timeout
 	g.client.http.Timeout = restartTimeout
-	result, raw, err := admin.RestartReplica.Call(ctx, g.client, admin.RestartRequest{Wait: "true"})
+	result, raw, err := api.RestartReplica.Call(ctx, g.client, api.RestartRequest{Wait: "true"})
 	g.client.http.Timeout = usual
-	if err == nil && result.State == admin.RestartRunning { // for example, one of the two processes runs 0.9.0
+	if err == nil && result.State == api.RestartRunning { // for example, one of the two processes runs 0.9.0
 		result, raw, err = g.awaitRestart(ctx, result.Started)
 	}
-	if err == nil && result.State != admin.RestartDone {
+	if err == nil && result.State != api.RestartDone {
 		err = textfmt.WithHint(errors.New(result.Error), "The previous process keeps running. Correct the cause, and repeat the command")
 	}
 	return result, raw, err
 }
 
 // awaitRestart polls for the result of the restart that has started at the given time.
-func (g *globals) awaitRestart(ctx context.Context, started time.Time) (admin.Restart, []byte, error) {
+func (g *globals) awaitRestart(ctx context.Context, started time.Time) (api.Restart, []byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, restartTimeout, errors.New("it has not finished: see the replica's log"))
 	defer cancel()
 	var silence time.Duration // a request that waits in the listener's queue does not count
 	for syncutil.Sleep(ctx, restartPollInterval) == nil {
-		restart, raw, err := admin.GetRestart.Call(ctx, g.client, endpoint.None{})
+		restart, raw, err := api.GetRestart.Call(ctx, g.client, endpoint.None{})
 		switch {
 		case err != nil && silence >= maxRestartSilence:
 			return restart, nil, textfmt.WithHint(fmt.Errorf("the result is unknown: %w", err),
@@ -94,9 +94,9 @@ func (g *globals) awaitRestart(ctx context.Context, started time.Time) (admin.Re
 			silence += restartPollInterval
 		case !restart.Started.Equal(started):
 			return restart, nil, errors.New("the replica has since been started again: see its log")
-		case restart.State != admin.RestartRunning:
+		case restart.State != api.RestartRunning:
 			return restart, raw, nil
 		}
 	}
-	return admin.Restart{}, nil, context.Cause(ctx)
+	return api.Restart{}, nil, context.Cause(ctx)
 }

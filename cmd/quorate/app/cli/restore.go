@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
-	"github.com/spf13/cobra"
 )
 
 func restoreCommand(g *globals) *cobra.Command {
@@ -38,7 +39,7 @@ lost on all replicas. Run "quorate backup" first.`,
 				return fmt.Errorf("restore: %w", err)
 			}
 			g.client.http.Timeout = stateTimeout
-			would, raw, err := admin.RestoreBackup.Call(cmd.Context(), g.client, admin.RestoreRequest{Backup: b, DryRun: true})
+			would, raw, err := api.RestoreBackup.Call(cmd.Context(), g.client, api.RestoreRequest{Backup: b, DryRun: true})
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
 			}
@@ -53,7 +54,7 @@ lost on all replicas. Run "quorate backup" first.`,
 						return fmt.Errorf("restore: %w", err)
 					}
 				}
-				would, raw, err = admin.RestoreBackup.Call(cmd.Context(), g.client, admin.RestoreRequest{Backup: b})
+				would, raw, err = api.RestoreBackup.Call(cmd.Context(), g.client, api.RestoreRequest{Backup: b})
 				if err != nil {
 					return fmt.Errorf("restore: %w", err)
 				}
@@ -98,7 +99,7 @@ func printRestoreLines(w io.Writer, lines []string) {
 }
 
 // restoreLines lists the changes of a restore, followed by what it skips.
-func restoreLines(r admin.Restored) []string {
+func restoreLines(r api.Restored) []string {
 	lines := slices.Clone(r.Changes)
 	for _, s := range r.Skipped {
 		lines = append(lines, "! not restored: "+s)
@@ -113,7 +114,7 @@ func restoreLines(r admin.Restored) []string {
 }
 
 // backupLimit is admin.MaxBackupBytes formatted for messages.
-var backupLimit = fmt.Sprintf("%d MiB", admin.MaxBackupBytes>>20)
+var backupLimit = fmt.Sprintf("%d MiB", api.MaxBackupBytes>>20)
 
 // loadBackup reads and validates a backup file. It stops reading as soon as it finds that the file
 // is too large or is not a backup, even if the file is a pipe or a device.
@@ -124,13 +125,13 @@ func loadBackup(name string) ([]byte, backupSummary, error) {
 	}
 	defer f.Close()
 	tooLarge := fmt.Errorf("%s: the file exceeds the limit of %s for a backup", name, backupLimit)
-	if info, err := f.Stat(); err == nil && info.Size() > admin.MaxBackupBytes {
+	if info, err := f.Stat(); err == nil && info.Size() > api.MaxBackupBytes {
 		return nil, backupSummary{}, tooLarge
 	}
 	var content bytes.Buffer
-	applied, err := raftnode.ReadApplied(io.TeeReader(io.LimitReader(f, admin.MaxBackupBytes+1), &content))
+	applied, err := raftnode.ReadApplied(io.TeeReader(io.LimitReader(f, api.MaxBackupBytes+1), &content))
 	switch {
-	case content.Len() > admin.MaxBackupBytes:
+	case content.Len() > api.MaxBackupBytes:
 		return nil, backupSummary{}, tooLarge
 	case err != nil:
 		return nil, backupSummary{}, fmt.Errorf("%s: not a backup: %w", name, err)

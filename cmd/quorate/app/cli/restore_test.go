@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -24,7 +24,7 @@ func TestLoadBackupValidatesFile(t *testing.T) {
 	if content, summary, err := loadBackup(name); err != nil || !bytes.Equal(content, backup.Bytes()) || summary.Index != 7 || summary.Bytes != backup.Len() {
 		t.Errorf("valid backup: %d bytes, %v, %v", len(content), summary, err)
 	}
-	if err := os.Truncate(name, admin.MaxBackupBytes+1); err != nil { // a sparse file
+	if err := os.Truncate(name, api.MaxBackupBytes+1); err != nil { // a sparse file
 		t.Fatal(err)
 	}
 	if _, _, err := loadBackup(name); err == nil || !strings.Contains(err.Error(), "limit of 256 MiB") {
@@ -42,8 +42,8 @@ func TestRestoreReportsARefusalAfterItsPreview(t *testing.T) {
 		t.Fatal(err)
 	}
 	runStubbed(t, []stubbedCommand{
-		{"backup state.qb", stubs{on(admin.GetBackup, backup.String())}, 0, "state.qb: index 7, 0 workers, ...\n"},
-		{"restore state.qb --yes", stubs{on(admin.RestoreBackup, admin.Restored{Changes: []string{"- w1"}}, 409)}, 1,
+		{"backup state.qb", stubs{on(api.GetBackup, backup.String())}, 0, "state.qb: index 7, 0 workers, ...\n"},
+		{"restore state.qb --yes", stubs{on(api.RestoreBackup, api.Restored{Changes: []string{"- w1"}}, 409)}, 1,
 			"state.qb: index 7, ...\n- w1\nquorate: restore: lb1: refused\n"},
 	})
 }

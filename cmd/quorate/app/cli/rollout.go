@@ -6,10 +6,11 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
-	"github.com/spf13/cobra"
 )
 
 func rolloutCommand(g *globals) *cobra.Command {
@@ -30,17 +31,17 @@ Without a subcommand, it lists the rollouts and the live versions.`,
 	}
 	g.addClientFlags(c)
 	c.AddCommand(rolloutStartCommand(g), rolloutStatusCommand(g),
-		rolloutActionCommand(g, admin.PauseRollout, "pause", "Stay at the current step; an automatic rollback remains possible"),
-		rolloutActionCommand(g, admin.ResumeRollout, "resume", "Continue a rollout that is paused or in doubt"),
-		rolloutActionCommand(g, admin.PromoteRollout, "promote", "Begin the next step now"),
-		rolloutActionCommand(g, admin.RollBackRollout, "rollback", "Send all new sessions to the old version again"),
-		rolloutActionCommand(g, admin.FinishRollout, "finish", "End a rollout, and keep its result until the next one"),
+		rolloutActionCommand(g, api.PauseRollout, "pause", "Stay at the current step; an automatic rollback remains possible"),
+		rolloutActionCommand(g, api.ResumeRollout, "resume", "Continue a rollout that is paused or in doubt"),
+		rolloutActionCommand(g, api.PromoteRollout, "promote", "Begin the next step now"),
+		rolloutActionCommand(g, api.RollBackRollout, "rollback", "Send all new sessions to the old version again"),
+		rolloutActionCommand(g, api.FinishRollout, "finish", "End a rollout, and keep its result until the next one"),
 		rolloutSetLiveCommand(g))
 	return c
 }
 
 func rolloutStartCommand(g *globals) *cobra.Command {
-	var q admin.RolloutRequest
+	var q api.RolloutRequest
 	var noWait bool
 	c := &cobra.Command{
 		Use:   "start APPLICATION (--to DOMAIN | --to-workers NAMES)",
@@ -92,7 +93,7 @@ after a rollback. Ctrl-C only stops waiting.`,
 		q.MaxErrorIncrease = ifGiven(cmd, "max-error-increase", maxIncrease)
 		q.OnFailure = ifGiven(cmd, "on-failure", onFailure)
 		q.PreviewCookie = ifGiven(cmd, "preview-cookie", cookie)
-		raw, r, err := changeRollout(cmd, g, admin.StartRollout, q)
+		raw, r, err := changeRollout(cmd, g, api.StartRollout, q)
 		if err != nil {
 			return err
 		}
@@ -112,8 +113,8 @@ func ifGiven[T any](cmd *cobra.Command, flag string, v *T) *T {
 	return nil
 }
 
-func rolloutActionCommand(g *globals, e endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult], action, short string) *cobra.Command {
-	var q admin.RolloutActionRequest
+func rolloutActionCommand(g *globals, e endpoint.Endpoint[api.RolloutActionRequest, api.RolloutResult], action, short string) *cobra.Command {
+	var q api.RolloutActionRequest
 	c := &cobra.Command{
 		Use:     action + " APPLICATION",
 		Short:   short,
@@ -140,7 +141,7 @@ func rolloutActionCommand(g *globals, e endpoint.Endpoint[admin.RolloutActionReq
 	return c
 }
 
-func changeRollout[Q any](cmd *cobra.Command, g *globals, e endpoint.Endpoint[Q, admin.RolloutResult], q Q) ([]byte, *admin.Rollout, error) {
+func changeRollout[Q any](cmd *cobra.Command, g *globals, e endpoint.Endpoint[Q, api.RolloutResult], q Q) ([]byte, *api.Rollout, error) {
 	result, raw, err := e.Call(cmd.Context(), g.client, q)
 	if statusCodeOf(err) == http.StatusBadRequest { // the exit code must differ from that of a rollback
 		err = usageError{err}

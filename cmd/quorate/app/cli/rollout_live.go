@@ -10,15 +10,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func rolloutSetLiveCommand(g *globals) *cobra.Command {
-	var q admin.LiveVersionRequest
+	var q api.LiveVersionRequest
 	c := &cobra.Command{
 		Use:   "set-live APPLICATION",
 		Short: "Name the workers that get new sessions, without a rollout",
@@ -45,7 +46,7 @@ to add a worker to the list. Specify --to, --to-workers or --all.`,
 			return usageError{errors.New("specify --to DOMAIN, --to-workers NAMES or --all")}
 		}
 		q.Context = args[0]
-		result, raw, err := admin.SetLiveVersion.Call(cmd.Context(), g.client, q)
+		result, raw, err := api.SetLiveVersion.Call(cmd.Context(), g.client, q)
 		if statusCodeOf(err) == http.StatusBadRequest {
 			err = usageError{err}
 		}
@@ -61,9 +62,9 @@ to add a worker to the list. Specify --to, --to-workers or --all.`,
 
 // liveVersionsAt returns the live versions that a selector and a balancer match. Without a selector, it
 // omits those of applications without workers.
-func (g *globals) liveVersionsAt(ctx context.Context, id appid.ID, balancer string) ([]admin.LiveVersion, error) {
-	all, _, err := admin.ListRollouts.Call(ctx, g.client, endpoint.None{})
-	list := slices.DeleteFunc(all.LiveVersions, func(v admin.LiveVersion) bool {
+func (g *globals) liveVersionsAt(ctx context.Context, id appid.ID, balancer string) ([]api.LiveVersion, error) {
+	all, _, err := api.ListRollouts.Call(ctx, g.client, endpoint.None{})
+	list := slices.DeleteFunc(all.LiveVersions, func(v api.LiveVersion) bool {
 		hasPath := (id.Path == "" && !v.IsUnused()) || v.Context == string(id.Path) || v.Context+"/" == string(id.Path)
 		return !hasPath || (balancer != "" && !strings.EqualFold(balancer, v.Balancer))
 	})
@@ -71,7 +72,7 @@ func (g *globals) liveVersionsAt(ctx context.Context, id appid.ID, balancer stri
 		return list, err
 	}
 	selected, _ := appid.ID{Host: id.Host}.Select(deploymentsAt(g.knownWorkers(ctx), list[0].Context)) // only a bare path can be ambiguous
-	return slices.DeleteFunc(list, func(v admin.LiveVersion) bool {
+	return slices.DeleteFunc(list, func(v api.LiveVersion) bool {
 		isItsWorker := func(d appid.Deployment) bool {
 			return slices.Contains(slices.Concat(v.Workers, v.Others), string(d.Worker))
 		}
@@ -80,7 +81,7 @@ func (g *globals) liveVersionsAt(ctx context.Context, id appid.ID, balancer stri
 }
 
 // liveVersionLine describes a live version, and names the workers that get no new sessions because of it.
-func liveVersionLine(v *admin.LiveVersion) string {
+func liveVersionLine(v *api.LiveVersion) string {
 	line := "Live version of " + appid.InBalancer(v.Application, v.Qualifier) + ": " + v.Target
 	if workers := cmp.Or(textfmt.Some(v.Workers, 5), "no worker is registered"); workers != v.Target {
 		line += " (" + workers + ")"
@@ -92,21 +93,21 @@ func liveVersionLine(v *admin.LiveVersion) string {
 }
 
 // describeLiveVersion adds the command that changes the live version, if it has no worker left.
-func describeLiveVersion(v *admin.LiveVersion) string {
+func describeLiveVersion(v *api.LiveVersion) string {
 	if v.Command == "" {
 		return liveVersionLine(v)
 	}
 	return liveVersionLine(v) + "\nTo use another version instead: " + v.Command
 }
 
-func printLiveVersions(w io.Writer, list []admin.LiveVersion) {
+func printLiveVersions(w io.Writer, list []api.LiveVersion) {
 	for i := range list {
 		fmt.Fprintln(w, describeLiveVersion(&list[i]))
 	}
 }
 
 // describeIdleVersions describes the live versions that exclude a registered worker.
-func describeIdleVersions(list []admin.LiveVersion, describe func(*admin.LiveVersion) string) (lines []string) {
+func describeIdleVersions(list []api.LiveVersion, describe func(*api.LiveVersion) string) (lines []string) {
 	for i := range list {
 		if len(list[i].Others) > 0 {
 			lines = append(lines, describe(&list[i]))

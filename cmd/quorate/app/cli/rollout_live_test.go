@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
@@ -15,8 +15,8 @@ func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
 	w := shopWorker("w1")
 	w.Contexts[0].NotLive = true
 	replica := func(responds *bool) stubs {
-		now := admin.Readiness{Route: "w1", Losing: []admin.LosingVersion{{Context: "/shop"}}, Responds: responds}
-		return stubs{on(admin.ReleaseWorker, "{}"), listing(w), on(admin.GetWorkerReadiness, now)}
+		now := api.Readiness{Route: "w1", Losing: []api.LosingVersion{{Context: "/shop"}}, Responds: responds}
+		return stubs{on(api.ReleaseWorker, "{}"), listing(w), on(api.GetWorkerReadiness, now)}
 	}
 	const released = "w1 is released...\n/shop gets no new sessions there...\n"
 	const release = "release w1 --wait --timeout 1ns"
@@ -196,7 +196,7 @@ func TestOutageOfTheLiveVersionNamesItsCauseAndTheNewestWorker(t *testing.T) {
 	v.do("rollout set-live /shop --to-workers new", "stop new")
 	addWorkers(t, v.Server, "/shop", "green", "renamed")
 	testenv.Eventually(t, "the outage", func() bool {
-		return slices.ContainsFunc(v.Status(t).Problems, func(p admin.Problem) bool { return p.Cause == problem.CauseNotLive })
+		return slices.ContainsFunc(v.Status(t).Problems, func(p api.Problem) bool { return p.Cause == problem.CauseNotLive })
 	})
 	v.do("status => another version instead:")
 	wantNotLive(t, v.Server, "old/shop")

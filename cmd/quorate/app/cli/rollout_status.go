@@ -13,13 +13,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func rolloutStatusCommand(g *globals) *cobra.Command {
@@ -51,11 +52,11 @@ func (g *globals) showRollouts(ctx context.Context, args []string, balancer stri
 		return err
 	}
 	list, err := g.rolloutsAt(ctx, id.String())
-	list = slices.DeleteFunc(list, func(r admin.Rollout) bool { return selected != "" && !strings.EqualFold(selected, r.Balancer) })
+	list = slices.DeleteFunc(list, func(r api.Rollout) bool { return selected != "" && !strings.EqualFold(selected, r.Balancer) })
 	if err == nil && len(list) == 0 && balancer != "" {
 		err = g.checkBalancerExists(ctx, balancer)
 	}
-	var live []admin.LiveVersion
+	var live []api.LiveVersion
 	if err == nil && !wait {
 		live, err = g.liveVersionsAt(ctx, id, selected)
 	}
@@ -76,7 +77,7 @@ func (g *globals) showRollouts(ctx context.Context, args []string, balancer stri
 	case wait:
 		return g.followRollout(ctx, &list[0])
 	case g.output == "json":
-		return g.printJSON(admin.Rollouts{Rollouts: list, LiveVersions: live})
+		return g.printJSON(api.Rollouts{Rollouts: list, LiveVersions: live})
 	case len(list) == 0:
 		fmt.Fprintln(g.stdout, appid.InBalancer("There are no rollouts", balancer)+".")
 	}
@@ -98,21 +99,21 @@ func (g *globals) checkBalancerExists(ctx context.Context, balancer string) erro
 }
 
 // rolloutsAt returns the rollouts that a selector matches, or all rollouts if it is "".
-func (g *globals) rolloutsAt(ctx context.Context, selector string) ([]admin.Rollout, error) {
-	list, _, err := admin.ListRollouts.Call(ctx, g.client, endpoint.None{})
+func (g *globals) rolloutsAt(ctx context.Context, selector string) ([]api.Rollout, error) {
+	list, _, err := api.ListRollouts.Call(ctx, g.client, endpoint.None{})
 	if selector == "" {
 		return list.Rollouts, err
 	}
 	id := appid.Parse(selector)
-	atPath := slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool { return r.Context != string(id.WithoutFinalSlash().Path) })
+	atPath := slices.DeleteFunc(list.Rollouts, func(r api.Rollout) bool { return r.Context != string(id.WithoutFinalSlash().Path) })
 	if id.Host == "" || len(atPath) == 0 {
 		return atPath, err
 	}
-	byBalancer := map[string][]admin.Rollout{}
+	byBalancer := map[string][]api.Rollout{}
 	for _, r := range atPath {
 		byBalancer[r.Balancer] = append(byBalancer[r.Balancer], r)
 	}
-	var found []admin.Rollout
+	var found []api.Rollout
 	workers := g.knownWorkers(ctx)
 	for _, balancer := range slices.Sorted(maps.Keys(byBalancer)) {
 		found = append(found, rolloutsOfHost(byBalancer[balancer], id.Host, workers)...)
@@ -122,15 +123,15 @@ func (g *globals) rolloutsAt(ctx context.Context, selector string) ([]admin.Roll
 
 // rolloutsOfHost returns those of the rollouts at one path of one balancer that belong to the application with a host
 // name. It follows appid.SelectRollouts, which the actions on a rollout use.
-func rolloutsOfHost(all []admin.Rollout, host string, workers []admin.Worker) []admin.Rollout {
-	if i := slices.IndexFunc(all, func(r admin.Rollout) bool { return r.Alias == host }); i >= 0 {
+func rolloutsOfHost(all []api.Rollout, host string, workers []api.Worker) []api.Rollout {
+	if i := slices.IndexFunc(all, func(r api.Rollout) bool { return r.Alias == host }); i >= 0 {
 		return all[i : i+1]
 	}
 	if !appid.IsSiteName(host) {
-		return slices.DeleteFunc(all, func(r admin.Rollout) bool { return appid.IsSiteName(r.Alias) })
+		return slices.DeleteFunc(all, func(r api.Rollout) bool { return appid.IsSiteName(r.Alias) })
 	}
 	selected, _ := appid.ID{Host: host}.Select(deploymentsAt(workers, all[0].Context)) // only a bare path can be ambiguous
-	return slices.DeleteFunc(all, func(r admin.Rollout) bool {
+	return slices.DeleteFunc(all, func(r api.Rollout) bool {
 		scope := fsm.Rollout{Alias: r.Alias}
 		return !slices.ContainsFunc(selected, func(d appid.Deployment) bool {
 			takesPart := slices.Contains(r.Old.Workers, string(d.Worker)) || slices.Contains(r.New.Workers, string(d.Worker))
@@ -140,15 +141,15 @@ func rolloutsOfHost(all []admin.Rollout, host string, workers []admin.Worker) []
 }
 
 // rolloutTitle names the application of a rollout in messages.
-func rolloutTitle(r *admin.Rollout) string { return appid.InBalancer(r.Alias+r.Context, r.Qualifier) }
+func rolloutTitle(r *api.Rollout) string { return appid.InBalancer(r.Alias+r.Context, r.Qualifier) }
 
 // rolloutLine describes a rollout in one line.
-func rolloutLine(r *admin.Rollout) string {
+func rolloutLine(r *api.Rollout) string {
 	return "Rollout of " + rolloutTitle(r) + ": " + strings.Join(textfmt.NonEmpty(r.Progress(), r.Substitution(), r.Waiting, otherDoubt(r)), "; ") + "."
 }
 
 // otherDoubt returns the doubt about the new version, unless that is what the rollout is waiting for.
-func otherDoubt(r *admin.Rollout) string {
+func otherDoubt(r *api.Rollout) string {
 	if strings.HasPrefix(r.Waiting, r.Doubt) {
 		return ""
 	}
@@ -156,7 +157,7 @@ func otherDoubt(r *admin.Rollout) string {
 }
 
 // printRollLines describes each rolling deployment in one line.
-func printRollLines(w io.Writer, list []admin.Roll) {
+func printRollLines(w io.Writer, list []api.Roll) {
 	for i := range list {
 		r := &list[i]
 		fmt.Fprintf(w, "Rolling deployment of %s, last progress at %s: %s.\n", appid.InBalancer(r.ID().String(), r.Qualifier), textfmt.Time(r.Since, time.Local), r.Progress())
@@ -167,15 +168,15 @@ func printRollLines(w io.Writer, list []admin.Roll) {
 	}
 }
 
-func printRolloutLines(w io.Writer, list []admin.Rollout) {
+func printRolloutLines(w io.Writer, list []api.Rollout) {
 	for i := range list {
 		fmt.Fprintln(w, rolloutLine(&list[i]))
 	}
 }
 
 // describeRollout describes a rollout with its figures and the next thing to do.
-func describeRollout(r *admin.Rollout) string {
-	workers := func(v admin.RolloutVersion) string { return cmp.Or(textfmt.Some(v.Workers, 5), "no workers") }
+func describeRollout(r *api.Rollout) string {
+	workers := func(v api.RolloutVersion) string { return cmp.Or(textfmt.Some(v.Workers, 5), "no workers") }
 	if r.State == "finished" {
 		losers := r.Old
 		if r.Percent == 0 {
@@ -203,7 +204,7 @@ func describeRollout(r *admin.Rollout) string {
 }
 
 // sharedWorkerLines describes the other applications of a rollout's workers, and their effect on it.
-func sharedWorkerLines(r *admin.Rollout) (lines []string) {
+func sharedWorkerLines(r *api.Rollout) (lines []string) {
 	if len(r.OtherApplications) > 0 {
 		lines = append(lines, "  Also on the new workers, but not part of this rollout: "+textfmt.Some(r.OtherApplications, 10))
 	}
@@ -211,7 +212,7 @@ func sharedWorkerLines(r *admin.Rollout) (lines []string) {
 }
 
 // rolloutCommands returns a line for each command that continues or reverts the rollout.
-func rolloutCommands(r *admin.Rollout) string {
+func rolloutCommands(r *api.Rollout) string {
 	var lines []string
 	for purpose, command := range r.Commands() {
 		lines = append(lines, purpose+": "+command)
@@ -221,7 +222,7 @@ func rolloutCommands(r *admin.Rollout) string {
 }
 
 // followRollout prints the transitions of a rollout until it is complete or has been rolled back.
-func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
+func (g *globals) followRollout(ctx context.Context, r *api.Rollout) error {
 	p := textfmt.NewProgress(g.stderr)
 	defer p.End()
 	hasAdvised := false
@@ -248,7 +249,7 @@ func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 			return textfmt.WithHint(err, fmt.Sprintf("The rollout continues. To follow it: `%s`", textfmt.Command("quorate", "rollout", "status").Operands(r.Name()).Flag("--balancer", r.Qualifier).Switch("--wait", true)))
 		}
 		list, err := g.rolloutsAt(ctx, r.Context)
-		list = slices.DeleteFunc(list, func(other admin.Rollout) bool { return other.ID != r.ID })
+		list = slices.DeleteFunc(list, func(other api.Rollout) bool { return other.ID != r.ID })
 		switch {
 		case err != nil && !isTransient(err):
 			return err
@@ -273,7 +274,7 @@ func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 
 // reportEndedRollout reports a rollout that another command has finished or replaced while it was being
 // followed. It succeeds only if the workers show that the new version has won.
-func (g *globals) reportEndedRollout(ctx context.Context, r *admin.Rollout) error {
+func (g *globals) reportEndedRollout(ctx context.Context, r *api.Rollout) error {
 	list, err := g.client.workers(ctx)
 	if err != nil {
 		return err
@@ -290,10 +291,10 @@ func (g *globals) reportEndedRollout(ctx context.Context, r *admin.Rollout) erro
 }
 
 // hasWon reports whether the new version of a rollout accepts new sessions, and the old one does not.
-func hasWon(r *admin.Rollout, list admin.Workers) (won bool) {
+func hasWon(r *api.Rollout, list api.Workers) (won bool) {
 	id := appid.ID{Host: r.Alias, Path: fsm.Path(r.Context)}
 	for _, w := range list.Workers {
-		accepts := slices.ContainsFunc(w.Contexts, func(c admin.Context) bool {
+		accepts := slices.ContainsFunc(w.Contexts, func(c api.Context) bool {
 			return id.Selects(c.Aliases, fsm.Path(c.Path)) && c.Effective == fsm.Enabled.String()
 		})
 		switch {

@@ -6,22 +6,22 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 )
 
 func TestRolloutStatusListsAllSitesAtAPath(t *testing.T) {
-	list := admin.Rollouts{Rollouts: []admin.Rollout{{Context: "/shop", State: "finished"}, {Context: "/shop", Alias: "a.example", State: "finished"}}}
+	list := api.Rollouts{Rollouts: []api.Rollout{{Context: "/shop", State: "finished"}, {Context: "/shop", Alias: "a.example", State: "finished"}}}
 	runStubbed(t, []stubbedCommand{
-		{"rollout status /shop", stubs{on(admin.ListRollouts, list)}, 0, "Rollout of /shop finished.\nRollout of a.example/shop finished.\n"},
-		{"rollout status localhost/shop", stubs{on(admin.ListRollouts, list)}, 0, "Rollout of /shop finished.\n"},
+		{"rollout status /shop", stubs{on(api.ListRollouts, list)}, 0, "Rollout of /shop finished.\nRollout of a.example/shop finished.\n"},
+		{"rollout status localhost/shop", stubs{on(api.ListRollouts, list)}, 0, "Rollout of /shop finished.\n"},
 	})
 }
 
 func TestHostSelectsTheRolloutsOfItsWorkers(t *testing.T) {
 	for _, c := range []struct {
 		alias  string
-		worker admin.Worker
+		worker api.Worker
 		want   int
 	}{
 		{"a.example", shopWorker("new", "a.example", "www.example"), 1},
@@ -29,17 +29,17 @@ func TestHostSelectsTheRolloutsOfItsWorkers(t *testing.T) {
 		{"a.example", shopWorker("new", "www.example"), 0},
 		{"", shopWorker("new", "*"), 0},
 	} {
-		all := []admin.Rollout{{Context: "/shop", Alias: c.alias, New: admin.RolloutVersion{Workers: []string{"new"}}}}
-		if got := rolloutsOfHost(all, "www.example", []admin.Worker{c.worker}); len(got) != c.want {
+		all := []api.Rollout{{Context: "/shop", Alias: c.alias, New: api.RolloutVersion{Workers: []string{"new"}}}}
+		if got := rolloutsOfHost(all, "www.example", []api.Worker{c.worker}); len(got) != c.want {
 			t.Errorf("%+v: got %d rollouts", c, len(got))
 		}
 	}
 }
 
 func TestNewVersionWinsWithAnyOfItsWorkers(t *testing.T) {
-	r := admin.Rollout{Context: "/shop", Target: "green", New: admin.RolloutVersion{Workers: []string{"new"}}, Old: admin.RolloutVersion{Workers: []string{"old"}}}
+	r := api.Rollout{Context: "/shop", Target: "green", New: api.RolloutVersion{Workers: []string{"new"}}, Old: api.RolloutVersion{Workers: []string{"old"}}}
 	for names, want := range map[string]bool{"new other": true, "green": true, "other": false, "new old": false} {
-		var list admin.Workers
+		var list api.Workers
 		for name := range strings.FieldsSeq(names) {
 			w := shopWorker(name)
 			w.Domain = name
@@ -53,10 +53,10 @@ func TestNewVersionWinsWithAnyOfItsWorkers(t *testing.T) {
 
 func TestFollowingARolloutAdvisesOnceWhenDoubtStopsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := admin.Rollout{Context: "/shop", State: "running", Waiting: "slow", Doubt: "slow"}
-		stopped := admin.Rollouts{Rollouts: []admin.Rollout{r}}
+		r := api.Rollout{Context: "/shop", State: "running", Waiting: "slow", Doubt: "slow"}
+		stopped := api.Rollouts{Rollouts: []api.Rollout{r}}
 		r.Waiting = "too few requests"
-		g, output := stubs{on(admin.ListRollouts, stopped, stopped, "{}"), on(admin.ListWorkers, 503)}.connect()
+		g, output := stubs{on(api.ListRollouts, stopped, stopped, "{}"), on(api.ListWorkers, 503)}.connect()
 		wantText(t, g.followRollout(t.Context(), &r), "lb1: refused")
 		wantText(t, output, `Rollout of /shop: running ...
 slow; new version: no requests
@@ -69,10 +69,10 @@ To undo it: quorate rollout rollback /shop
 func TestRolloutStatusReportsErrorsAndAmbiguity(t *testing.T) {
 	runStubbed(t, []stubbedCommand{
 		{"rollout status", nil, 1, "quorate: lb1: refused\n"},
-		{"rollout status a.example/shop", stubs{on(admin.ListRollouts, "{}")}, 1, "quorate: rollout status: no rollout of \"a.example/shop\"\n"},
+		{"rollout status a.example/shop", stubs{on(api.ListRollouts, "{}")}, 1, "quorate: rollout status: no rollout of \"a.example/shop\"\n"},
 	})
-	sites := []admin.Rollout{{Context: "/", Alias: "a.example", Application: "a.example/"}, {Context: "/", Alias: "b.example", Application: "b.example/"}}
-	g, _ := stubs{on(admin.ListRollouts, admin.Rollouts{Rollouts: sites})}.connect()
+	sites := []api.Rollout{{Context: "/", Alias: "a.example", Application: "a.example/"}, {Context: "/", Alias: "b.example", Application: "b.example/"}}
+	g, _ := stubs{on(api.ListRollouts, api.Rollouts{Rollouts: sites})}.connect()
 	wantText(t, g.showRollouts(t.Context(), []string{"/"}, "", true), "...specify one: a.example/, b.example/")
 	if got := rolloutsOfHost(sites, "b.example", nil); len(got) != 1 || got[0].Alias != "b.example" {
 		t.Errorf("without workers, b.example has the rollouts %+v", got)
@@ -80,7 +80,7 @@ func TestRolloutStatusReportsErrorsAndAmbiguity(t *testing.T) {
 }
 
 func TestRolloutShowsItsDeadlineAndSortedCommands(t *testing.T) {
-	r := admin.Rollout{Context: "/shop", State: "paused", Deadline: new(time.Now()), Overrule: "overrule"}
+	r := api.Rollout{Context: "/shop", State: "paused", Deadline: new(time.Now()), Overrule: "overrule"}
 	wantText(t, describeRollout(&r), `Rollout of /shop: paused ...
   New version (no workers): no requests
   Old version (no workers): no requests
@@ -92,17 +92,17 @@ To undo it: quorate rollout rollback /shop`)
 
 func TestOnlyAStoppedRollHasAdvice(t *testing.T) {
 	var output strings.Builder
-	printRollLines(&output, []admin.Roll{{}, {Failure: "timeout"}})
+	printRollLines(&output, []api.Roll{{}, {Failure: "timeout"}})
 	wantText(t, &output, "Rolling deployment ... updated.\nRolling deployment ... stopped: timeout.\nTo continue, ... --abandon\n")
 }
 
 func TestFollowingARolloutIgnoresItsSuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := admin.Rollout{ID: 1, Context: "/shop", State: "paused", New: admin.RolloutVersion{Workers: []string{"new"}}, Old: admin.RolloutVersion{Workers: []string{"old"}}}
-		successor := admin.Rollouts{Rollouts: []admin.Rollout{{ID: 2, Context: "/shop", State: "rolled_back"}}}
+		r := api.Rollout{ID: 1, Context: "/shop", State: "paused", New: api.RolloutVersion{Workers: []string{"new"}}, Old: api.RolloutVersion{Workers: []string{"old"}}}
+		successor := api.Rollouts{Rollouts: []api.Rollout{{ID: 2, Context: "/shop", State: "rolled_back"}}}
 		old := shopWorker("old")
 		old.Contexts[0].Path = "/api"
-		g, output := stubs{on(admin.ListRollouts, 503, successor), listing(old, shopWorker("new"))}.connect()
+		g, output := stubs{on(api.ListRollouts, 503, successor), listing(old, shopWorker("new"))}.connect()
 		if err := g.followRollout(t.Context(), &r); err != nil {
 			t.Error(err)
 		}
@@ -112,12 +112,12 @@ func TestFollowingARolloutIgnoresItsSuccessor(t *testing.T) {
 
 func TestRolloutShowsOtherApplicationsAndWarningsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := admin.Rollout{Context: "/shop", State: "running", New: admin.RolloutVersion{Workers: []string{"new"}},
+		r := api.Rollout{Context: "/shop", State: "running", New: api.RolloutVersion{Workers: []string{"new"}},
 			OtherApplications: []string{"/"}, Warnings: []string{"Warning: exposed."}}
 		const want = "not part of this rollout: /\nWarning: exposed.\n"
-		list := admin.Rollouts{Rollouts: []admin.Rollout{r}}
-		g, output := stubs{on(admin.ListRollouts, list, list, "{}"), on(admin.ListWorkers, 503)}.connect()
-		wantText(t, g.followRollout(t.Context(), &admin.Rollout{Context: "/shop", State: "running"}), "lb1: refused")
+		list := api.Rollouts{Rollouts: []api.Rollout{r}}
+		g, output := stubs{on(api.ListRollouts, list, list, "{}"), on(api.ListWorkers, 503)}.connect()
+		wantText(t, g.followRollout(t.Context(), &api.Rollout{Context: "/shop", State: "running"}), "lb1: refused")
 		for _, text := range []string{output.String(), describeRollout(&r)} {
 			if strings.Count(text, want) != 1 {
 				t.Errorf("got %q, want %q once", text, want)

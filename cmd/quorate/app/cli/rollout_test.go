@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -22,14 +22,14 @@ func TestRolloutCommands(t *testing.T) {
 
 	t.Run("the flags override the default plan", func(t *testing.T) {
 		addVersions(t, "flags")
-		for flags, want := range map[string]admin.RolloutPlan{
+		for flags, want := range map[string]api.RolloutPlan{
 			"": {Steps: []int{5, 25, 50, 100}, Interval: new(300.0), MinRequests: new(200), MaxErrorIncrease: new(0.02),
 				OnFailure: new("drain"), PreviewClients: []string{}, PreviewCookie: new("")},
 			"--steps 10,100 --interval 90s --min-requests 0 --max-error-increase 0.5 --on-failure hold --preview-clients 192.0.2.1 --preview-cookie qa=1": {
 				Steps: []int{10, 100}, Interval: new(90.0), MinRequests: new(0), MaxErrorIncrease: new(0.5),
 				OnFailure: new("hold"), PreviewClients: []string{"192.0.2.1/32"}, PreviewCookie: new("qa=1")},
 		} {
-			var got admin.Rollout
+			var got api.Rollout
 			result := runAgainst(s, "rollout start /flags --to-workers flags-new --manual --reuse-workers --reason v2 --no-wait -o json "+flags)
 			result.decode(t, &got)
 			if !reflect.DeepEqual(got.RolloutPlan, want) || got.Target != "flags-new" || !got.Manual || got.Reason != "v2" {
@@ -95,7 +95,7 @@ func TestRolloutCommands(t *testing.T) {
 		runAgainst(s, "rollout rollback /bad --reason slow").want(t, 0)
 		(<-waiting).want(t, 1, "rolled back from green", `: "slow"`)
 
-		var list admin.Rollouts
+		var list api.Rollouts
 		runAgainst(s, "rollout status /bad -o json").decode(t, &list)
 		if len(list.Rollouts) != 1 || list.Rollouts[0].State != "rolled_back" {
 			t.Errorf("the rollouts are %+v", list.Rollouts)
@@ -105,7 +105,7 @@ func TestRolloutCommands(t *testing.T) {
 }
 
 func TestRolloutInDoubtIsNotToBePromoted(t *testing.T) {
-	r := admin.Rollout{Context: "/shop", State: "running", Manual: true, Waiting: "only an operator promotes it", Doubt: "the error rate is 97%"}
+	r := api.Rollout{Context: "/shop", State: "running", Manual: true, Waiting: "only an operator promotes it", Doubt: "the error rate is 97%"}
 	if got := describeRollout(&r); strings.Contains(got, "rollout promote") || !strings.Contains(got, r.Doubt) || !strings.Contains(got, "rollout rollback /shop") {
 		t.Errorf("got:\n%s", got)
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -37,12 +37,12 @@ func (g *globals) resolveIfPossible(ctx context.Context, id appid.ID) appid.ID {
 }
 
 // resolveSelector is like resolveSite, but returns the whole response.
-func (g *globals) resolveSelector(ctx context.Context, id appid.ID, balancer string) (admin.Selector, error) {
+func (g *globals) resolveSelector(ctx context.Context, id appid.ID, balancer string) (api.Selector, error) {
 	isPlainPath := id.Host == "" && id == id.WithoutFinalSlash()
 	if isPlainPath || !strings.HasPrefix(string(id.Path), "/") {
-		return admin.Selector{Host: id.Host, Path: string(id.Path), Balancer: balancer}, nil
+		return api.Selector{Host: id.Host, Path: string(id.Path), Balancer: balancer}, nil
 	}
-	site, _, err := admin.ResolveSelector.Call(ctx, g.client, admin.SelectorRequest{Context: id.String(), Balancer: balancer})
+	site, _, err := api.ResolveSelector.Call(ctx, g.client, api.SelectorRequest{Context: id.String(), Balancer: balancer})
 	return site, err
 }
 
@@ -56,7 +56,7 @@ func (i *holdTarget) resolvePath(ctx context.Context, g *globals) error {
 }
 
 // deploymentsAt lists the virtual hosts of the workers that have a context at path.
-func deploymentsAt(workers []admin.Worker, path string) (list []appid.Deployment) {
+func deploymentsAt(workers []api.Worker, path string) (list []appid.Deployment) {
 	for _, w := range workers {
 		for _, c := range w.Contexts {
 			if c.Path != path {
@@ -73,7 +73,7 @@ func deploymentsAt(workers []admin.Worker, path string) (list []appid.Deployment
 }
 
 // checkApplicationExists returns an error that lists the workers' applications if id selects none of them.
-func checkApplicationExists(workers []admin.Worker, id appid.ID) error {
+func checkApplicationExists(workers []api.Worker, id appid.ID) error {
 	if len(id.Receivers(deploymentsAt(workers, string(id.Path)))) > 0 {
 		return nil
 	}

@@ -11,14 +11,15 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/logging"
 	"github.com/quorate/quorate/cmd/quorate/app/server"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func serveCommand(g *globals) *cobra.Command {
@@ -60,7 +61,7 @@ immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.
 			o.Finalize = finalize
 			o.Predecessor = predecessor
 			if textfmt.IsTerminal(g.stderr) {
-				o.Ready = func(listening admin.Addresses, workers int) {
+				o.Ready = func(listening api.Addresses, workers int) {
 					printWithTimeout(g.stderr, readyText(conf, listening, workers))
 				}
 			}
@@ -97,11 +98,11 @@ func (g *globals) serverOptions(conf *config.Config) (server.Options, error) {
 
 // readyText returns the startup banner: the listen addresses and, if no workers are registered,
 // the setting that workers need.
-func readyText(conf *config.Config, a admin.Addresses, workers int) string {
+func readyText(conf *config.Config, a api.Addresses, workers int) string {
 	var w strings.Builder
 	data, _ := filepath.Abs(conf.Replica.DataDir)
 	fmt.Fprintf(&w, "quorate %s: replica %s, data in %s\n\n", version, conf.Replica.Name, data)
-	traffic := admin.Replica{Addresses: admin.Addresses{Traffic: a.Traffic, TCP: a.TCP}}.ShownTrafficAddresses()
+	traffic := api.Replica{Addresses: api.Addresses{Traffic: a.Traffic, TCP: a.TCP}}.ShownTrafficAddresses()
 	for _, row := range [][2]string{{"traffic", strings.Join(traffic, " ")}, {"mcmp", strings.Join(a.MCMP, " ")}, {"admin", a.Admin}, {"metrics", a.Metrics},
 		{"cluster", a.Cluster}, {"gossip", a.Gossip}, {"console", server.ConsoleURL(conf, a.Admin)}} {
 		if row[1] != "" {

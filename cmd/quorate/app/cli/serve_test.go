@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 )
 
@@ -21,7 +21,7 @@ func TestServePrintsConsoleURL(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := ""
-		for line := range strings.Lines(readyText(conf, admin.Addresses{Admin: c.admin}, 1)) {
+		for line := range strings.Lines(readyText(conf, api.Addresses{Admin: c.admin}, 1)) {
 			if fields := strings.Fields(line); len(fields) == 2 && fields[0] == "console" {
 				got = fields[1]
 			}

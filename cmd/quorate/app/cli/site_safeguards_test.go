@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -36,7 +36,7 @@ func TestHazardousChangeOfSitesNeedsForce(t *testing.T) {
 	runAgainst(s, rename+" --dry-run").want(t, 3, "new host b.example", "the hazards above, so it requires --force")
 	s.Get(t, "/admin", "Host: b.example").Want(t, http.StatusNotFound)
 
-	var preview admin.Settings
+	var preview api.Settings
 	added := "shared: {sites: [{hosts: [a.example, b.example], balancer: shop}]}"
 	s.Call(t, "POST /api/v1/settings?dry_run=true", added).Decode(t, http.StatusOK, &preview)
 	if !preview.NeedsForce {
@@ -49,7 +49,7 @@ func TestHazardousChangeOfSitesNeedsForce(t *testing.T) {
 func TestRevertToAHazardNeedsForce(t *testing.T) {
 	t.Parallel()
 	s := servertest.Start(t)
-	var first admin.Settings
+	var first api.Settings
 	s.Call(t, "POST /api/v1/settings", "shared: {sites: [{hosts: [a.example, b.example], balancer: shop}]}").Decode(t, http.StatusOK, &first)
 	s.AddWorker(t, servertest.Worker{Name: "w1", Contexts: []string{"/"}, Balancer: "shop", OtherHosts: []string{"a.example"}})
 	runAgainst(s, "status").want(t, 0, "the requests for b.example reach the default virtual host of w1")
@@ -98,7 +98,7 @@ func TestReleaseNoticesAWorkerOutsideItsSite(t *testing.T) {
 			t.Errorf("release %s: %s", args, result.stderr)
 		}
 	}
-	var readiness admin.Readiness
+	var readiness api.Readiness
 	s.Call(t, "GET /api/v1/workers/stray/ready?if_released=true", "").Decode(t, http.StatusOK, &readiness)
 	if !readiness.Ready {
 		t.Errorf("a rolling deployment cannot move the stray worker: %+v", readiness)

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -128,7 +128,7 @@ func TestDrainOfOneSiteWaitsOnlyForItsRequests(t *testing.T) {
 	s := startSites(t)
 	runAgainst(s, "drain --context git.example/ --no-wait").want(t, 0)
 	runAgainst(s, "hold --context sso.example/").want(t, 0)
-	var git admin.Drain
+	var git api.Drain
 	runAgainst(s, "drain --context git.example/ --idle 0s -o json").decode(t, &git)
 	if git.Alias != "git.example" || git.Hold.Mode != "drain" {
 		t.Errorf("%+v", git)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
@@ -41,7 +41,7 @@ func TestStandbyCountsAsAvailable(t *testing.T) {
 		}
 		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == "POST" {
-				drain := admin.Drain{Route: "app-1"}
+				drain := api.Drain{Route: "app-1"}
 				if r.URL.Query().Has("dry_run") {
 					drain.Unserved = clusterstatus.View{Table: proxy.TableOf(state)}.UnservedWithout("app-1", "", "")
 				}

@@ -10,14 +10,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func statusCommand(g *globals) *cobra.Command {
@@ -65,7 +66,7 @@ being served.`,
 
 // fetchStatus requests the status of a replica. If the wait duration is positive, it polls until
 // pendingCondition returns "" or that duration has elapsed.
-func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.Status, []byte, error) {
+func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*api.Status, []byte, error) {
 	p := textfmt.NewProgress(g.stderr)
 	defer p.End()
 	end := time.Now().Add(wait)
@@ -73,7 +74,7 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 		if wait > 0 { // an unresponsive replica must not extend the wait
 			g.client.http.Timeout = max(time.Second, min(g.client.http.Timeout, time.Until(end)))
 		}
-		status, raw, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})
+		status, raw, err := api.GetStatus.Call(ctx, g.client, api.AtRequest{})
 		s := &status
 		left := time.Until(end)
 		code := endpoint.CodeOf(err)
@@ -95,13 +96,13 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 	}
 }
 
-func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.Time, c textfmt.Colour) {
+func printStatus(w io.Writer, s *api.Status, sources failureSources, now time.Time, c textfmt.Colour) {
 	fmt.Fprintln(w, textfmt.Fold(w, statusline.Of(s, now, c), ""))
 	for _, why := range statusline.WhyNotFormed(s.Cluster.Forming) {
 		fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(why, 78), "\n  "))
 	}
-	if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.NoLeader }) {
-		printAdvice(w, s.Advice(admin.Problem{Code: problem.NoLeader})) // the first line already describes this problem
+	if slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Code == problem.NoLeader }) {
+		printAdvice(w, s.Advice(api.Problem{Code: problem.NoLeader})) // the first line already describes this problem
 	}
 	for i, p := range s.Problems {
 		if p.Code == problem.NoLeader {
@@ -110,7 +111,7 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 		fmt.Fprintln(w, textfmt.Fold(w, "- "+problemLine(p, now), "  "))
 		// The advice for a code is printed once for each application, after its last problem.
 		advice := s.Advice(p)
-		sharesAdvice := func(q admin.Problem) bool {
+		sharesAdvice := func(q api.Problem) bool {
 			isSameCase := q.Context == p.Context && q.Host == p.Host && q.Cause == p.Cause
 			return q.Code == p.Code && (isSameCase || s.Advice(q) == advice)
 		}
@@ -149,7 +150,7 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 		}
 	}
 	printTruncatedList(w, trouble)
-	if slices.ContainsFunc(s.Workers.Trouble, func(x admin.WorkerTrouble) bool { return x.Awaited }) {
+	if slices.ContainsFunc(s.Workers.Trouble, func(x api.WorkerTrouble) bool { return x.Awaited }) {
 		fmt.Fprintln(w, textfmt.Fold(w, "  "+awaitedAdvice, "  "))
 	}
 	if len(lost) > 0 {
@@ -192,7 +193,7 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 }
 
 // describeOldClients names what keeps a replaced process running.
-func describeOldClients(p admin.OldProcess) string {
+func describeOldClients(p api.OldProcess) string {
 	if p.Requests == 0 && p.Connections > 0 {
 		return textfmt.Plural(int(p.Connections), "idle connection", "idle connections")
 	}
@@ -226,14 +227,14 @@ func printTruncatedList(w io.Writer, list []string) {
 	}
 }
 
-func problemLine(p admin.Problem, now time.Time) string {
+func problemLine(p api.Problem, now time.Time) string {
 	if p.Code == problem.ReplicaUnreachable {
 		return fmt.Sprintf("%s unreachable for %s (%s)", p.Replica, textfmt.Duration(now.Sub(p.Since)), p.Detail)
 	}
 	return strings.Join(textfmt.NonEmpty(p.Replica, p.Detail), " ")
 }
 
-func printReplicas(w io.Writer, s *admin.Status) {
+func printReplicas(w io.Writer, s *api.Status) {
 	differs := map[string]bool{}
 	for _, p := range s.Problems {
 		if p.Code == problem.StateDiffers {
@@ -249,7 +250,7 @@ func printReplicas(w io.Writer, s *admin.Status) {
 		Head:  zones.insert("ZONE", "REPLICA", "ROLE", "VOTER", "REACHABLE", "LAG", "STATE", "VERSION", "TRAFFIC"),
 		Right: map[string]bool{"LAG": true},
 	}
-	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b admin.Replica) int {
+	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b api.Replica) int {
 		return cmp.Or(textfmt.Natural(a.Name, b.Name), textfmt.Natural(a.ID, b.ID))
 	})
 	for _, r := range rows {
@@ -274,7 +275,7 @@ func printReplicas(w io.Writer, s *admin.Status) {
 }
 
 // describeTrafficAddresses lists a replica's first traffic addresses, and counts the others.
-func describeTrafficAddresses(r admin.Replica) string {
+func describeTrafficAddresses(r api.Replica) string {
 	const maxListed = 6
 	list := r.ShownTrafficAddresses()
 	if len(list) > maxListed {

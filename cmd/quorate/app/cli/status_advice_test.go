@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 )
 
 func TestStatusGivesAdviceOnceForEachApplication(t *testing.T) {
-	var status admin.Status
+	var status api.Status
 	for _, path := range []string{"/api", "/api", "/shop"} {
-		status.Problems = append(status.Problems, admin.Problem{Code: problem.ApplicationFailing, Context: path, Detail: "failing"})
+		status.Problems = append(status.Problems, api.Problem{Code: problem.ApplicationFailing, Context: path, Detail: "failing"})
 	}
 	var text strings.Builder
 	printStatus(&text, &status, nil, time.Now(), false)
@@ -27,17 +27,17 @@ func TestStatusGivesAdviceOnceForEachApplication(t *testing.T) {
 func TestStatusRepeatsAdviceOnlyIfItDiffers(t *testing.T) {
 	for _, c := range []struct {
 		code          string
-		first, second admin.Problem
+		first, second api.Problem
 		shared        bool
 	}{
-		{problem.FewVoters, admin.Problem{Context: "/shop"}, admin.Problem{Context: "/api"}, true},
-		{problem.CertificateExpires, admin.Problem{}, admin.Problem{Cause: problem.CauseExpired}, false},
-		{"no_usable_worker", admin.Problem{Context: "/", Host: "a.example"}, admin.Problem{Context: "/", Host: "b.example"}, false},
+		{problem.FewVoters, api.Problem{Context: "/shop"}, api.Problem{Context: "/api"}, true},
+		{problem.CertificateExpires, api.Problem{}, api.Problem{Cause: problem.CauseExpired}, false},
+		{"no_usable_worker", api.Problem{Context: "/", Host: "a.example"}, api.Problem{Context: "/", Host: "b.example"}, false},
 	} {
 		c.first.Code, c.first.Detail = c.code, "first"
 		c.second.Code, c.second.Detail = c.code, "second"
 		s := sampleStatus()
-		s.Problems = []admin.Problem{c.first, c.second}
+		s.Problems = []api.Problem{c.first, c.second}
 		var output strings.Builder
 		printStatus(&output, &s, nil, now, false)
 		if strings.Contains(output.String(), "- first\n- second\n") != c.shared {
@@ -49,8 +49,8 @@ func TestStatusRepeatsAdviceOnlyIfItDiffers(t *testing.T) {
 func TestStatusAdvisesOnRolloutsThatNeedADecision(t *testing.T) {
 	s := sampleStatus()
 	s.Replicas = nil
-	s.LastChange = &admin.Change{Time: ago(time.Minute), Op: fsm.EventACME, Detail: "certificate stored"}
-	s.Rollouts = []admin.Rollout{{Context: "/a", State: "running"}, {Context: "/b", State: "running", Doubt: "slow"}, {Context: "/c", State: "rolled_back"}}
+	s.LastChange = &api.Change{Time: ago(time.Minute), Op: fsm.EventACME, Detail: "certificate stored"}
+	s.Rollouts = []api.Rollout{{Context: "/a", State: "running"}, {Context: "/b", State: "running", Doubt: "slow"}, {Context: "/c", State: "rolled_back"}}
 	var output strings.Builder
 	printStatus(&output, &s, nil, now, false)
 	wantText(t, &output, `...

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -27,7 +27,7 @@ const (
 // failureSources holds where most of each application's failures come from, as far as that is known.
 type failureSources map[appid.ID]*failuresource.Source
 
-func (g *globals) findFailureSources(ctx context.Context, s *admin.Status) failureSources {
+func (g *globals) findFailureSources(ctx context.Context, s *api.Status) failureSources {
 	ctx, cancel := context.WithTimeout(ctx, maxSourceSearch)
 	defer cancel()
 	sources := failureSources{}
@@ -64,7 +64,7 @@ func (all failureSources) print(w io.Writer, host, path string) {
 	}
 }
 
-func printAffected(w io.Writer, list []admin.FailingApplication, sources failureSources) {
+func printAffected(w io.Writer, list []api.FailingApplication, sources failureSources) {
 	for _, f := range list[:min(len(list), maxExplained)] {
 		name := f.Host + f.Context
 		fmt.Fprintln(w, textfmt.Fold(w, "- "+textfmt.Plain(name+" is affected: "+statusline.DescribeFailures(&f)), "  "))

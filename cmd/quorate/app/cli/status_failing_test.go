@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/test/servertest"
@@ -34,8 +34,8 @@ func TestFailingApplicationFailsStatusButNotTheWait(t *testing.T) {
 
 func TestStatusSaysWhyItCannotNameTheSourceOfFailures(t *testing.T) {
 	t.Parallel()
-	status := admin.Status{Cluster: admin.Cluster{ID: "a", Leader: "lb1", Healthy: true}}
-	status.Workers.Affected = []admin.FailingApplication{{Context: "/shop", Errors: 9, Requests: 99, Cause: outcome.WorkerError}}
+	status := api.Status{Cluster: api.Cluster{ID: "a", Leader: "lb1", Healthy: true}}
+	status.Workers.Affected = []api.FailingApplication{{Context: "/shop", Errors: 9, Requests: 99, Cause: outcome.WorkerError}}
 	for code, want := range map[endpoint.Code]string{endpoint.Unauthorized: "With the drain role", endpoint.NotFound: "did not finish"} {
 		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")

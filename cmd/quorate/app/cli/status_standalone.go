@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -15,7 +15,7 @@ const maxStatusWorkers = 10
 
 // isStandalone reports whether the replica has no cluster listener, so that roles, votes and lag mean nothing.
 // With zones, the table of replicas is still needed to show its zone.
-func isStandalone(s *admin.Status) bool {
+func isStandalone(s *api.Status) bool {
 	return len(s.Replicas) == 1 && s.Replica.Addresses.Cluster == "" && s.Zones == nil
 }
 
@@ -23,7 +23,7 @@ func isStandalone(s *admin.Status) bool {
 func isStartupEvent(op string) bool { return op == fsm.EventForm || op == fsm.OpSchema.String() }
 
 // printStandalone replaces the table of replicas.
-func printStandalone(w io.Writer, s *admin.Status) {
+func printStandalone(w io.Writer, s *api.Status) {
 	r := s.Replicas[0]
 	fmt.Fprintf(w, "Replica %s, version %s, traffic on %s.\n", r.Name, textfmt.Dash(r.Version), describeTrafficAddresses(r))
 	printReplicaStopAdvice(w, s)
@@ -33,11 +33,11 @@ func printStandalone(w io.Writer, s *admin.Status) {
 }
 
 // printFirstWorkers lists the workers below the status of a standalone replica.
-func printFirstWorkers(w io.Writer, workers []admin.Worker, c textfmt.Colour) {
+func printFirstWorkers(w io.Writer, workers []api.Worker, c textfmt.Colour) {
 	if len(workers) == 0 {
 		return
 	}
-	slices.SortFunc(workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	slices.SortFunc(workers, func(a, b api.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	t := textfmt.Table{Head: []string{"WORKER", "ADDRESS", "STATUS"}}
 	for _, x := range workers[:min(len(workers), maxStatusWorkers)] {
 		t.Add(x.Route, x.Address(), colourStatus(x.ShownStatus(), c))

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -25,8 +25,8 @@ func TestStandaloneReplicaIsDescribedWithoutRaft(t *testing.T) {
 func TestStatusCountsWhatItDoesNotList(t *testing.T) {
 	for more, want := range []string{"", "and 1 more"} {
 		var workers, affected strings.Builder
-		printFirstWorkers(&workers, make([]admin.Worker, maxStatusWorkers+more), false)
-		printAffected(&affected, make([]admin.FailingApplication, maxExplained+more), nil)
+		printFirstWorkers(&workers, make([]api.Worker, maxStatusWorkers+more), false)
+		printAffected(&affected, make([]api.FailingApplication, maxExplained+more), nil)
 		for _, text := range []string{workers.String(), affected.String()} {
 			if got := regexp.MustCompile(`and \d+ more`).FindString(text); got != want {
 				t.Errorf("got %q, want %q in\n%s", got, want, text)
@@ -37,6 +37,6 @@ func TestStatusCountsWhatItDoesNotList(t *testing.T) {
 
 func TestAffectedApplicationHasACommandThatListsItsFailures(t *testing.T) {
 	var output strings.Builder
-	printAffected(&output, []admin.FailingApplication{{Host: "a.example", Context: "/shop"}}, nil)
+	printAffected(&output, []api.FailingApplication{{Host: "a.example", Context: "/shop"}}, nil)
 	wantPart(t, output.String(), "To list them: quorate requests --context a.example/shop --outcome failed --judged\n")
 }

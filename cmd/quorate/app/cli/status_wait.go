@@ -3,7 +3,7 @@ package cli
 import (
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
 )
 
@@ -14,7 +14,7 @@ import (
 // has not been contacted yet, is not reported as a problem, yet it is unsafe to stop another
 // replica. Once this function returns "", printReplicaStopAdvice advises against stopping a replica
 // only if the cluster is configured without redundancy, which waiting cannot change.
-func pendingCondition(s *admin.Status) string {
+func pendingCondition(s *api.Status) string {
 	if s.Cluster.ID == "" || s.Cluster.Leader == "" || statusline.HasClusterProblem(s) {
 		return "the cluster to be sound"
 	}
@@ -25,7 +25,7 @@ func pendingCondition(s *admin.Status) string {
 		return "all voters to be reachable"
 	}
 	// Until then, it is not known whether the quorum survives without a zone.
-	hasZone := func(r admin.Replica) bool { return r.Zone != "" }
+	hasZone := func(r api.Replica) bool { return r.Zone != "" }
 	if s.Cluster.Voters > s.Cluster.WantedVoters && slices.ContainsFunc(s.Replicas, hasZone) {
 		return "the surplus voters to be demoted"
 	}
@@ -33,7 +33,7 @@ func pendingCondition(s *admin.Status) string {
 }
 
 // firstUnready returns the name of a replica that is not ready for traffic, or "" if all are ready.
-func firstUnready(s *admin.Status) string {
+func firstUnready(s *api.Status) string {
 	for _, r := range s.Replicas {
 		if !r.Ready {
 			return r.Name

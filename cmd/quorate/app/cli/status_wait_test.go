@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // runStatusWait runs `status --wait` against a replica that returns status(n) for the nth request.
-func runStatusWait(wait string, status func(n int32) admin.Status) (code int, stdout string) {
+func runStatusWait(wait string, status func(n int32) api.Status) (code int, stdout string) {
 	var requests atomic.Int32
 	replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(status(requests.Add(1)))
@@ -36,7 +36,7 @@ func TestStatusWaitExitCodeAgreesWithAdvice(t *testing.T) {
 			if ready == 0b111 && tolerance == 1 {
 				want = 0
 			}
-			code, out := runStatusWait("1ms", func(int32) admin.Status { return s })
+			code, out := runStatusWait("1ms", func(int32) api.Status { return s })
 			if canStop := strings.Contains(out, "can be stopped"); code != want || canStop != (want == 0) {
 				t.Errorf("ready %03b, failure tolerance %d: exit %d, want %d:\n%s", ready, tolerance, code, want, out)
 			}
@@ -45,7 +45,7 @@ func TestStatusWaitExitCodeAgreesWithAdvice(t *testing.T) {
 }
 
 func TestStatusWaitPollsUntilReplicasAreReady(t *testing.T) {
-	code, out := runStatusWait("1m", func(n int32) admin.Status {
+	code, out := runStatusWait("1m", func(n int32) api.Status {
 		s := sampleStatus()
 		s.Replicas[0].Ready, s.Replicas[1].Ready = n > 1, n > 2
 		return s
@@ -56,7 +56,7 @@ func TestStatusWaitPollsUntilReplicasAreReady(t *testing.T) {
 }
 
 func TestStatusWaitAcceptsSingleReplica(t *testing.T) {
-	code, out := runStatusWait("1ms", func(int32) admin.Status {
+	code, out := runStatusWait("1ms", func(int32) api.Status {
 		s := sampleStatus()
 		s.Replicas = s.Replicas[:1]
 		s.Cluster.Voters, s.Cluster.WantedVoters, s.Cluster.FailureTolerance = 1, 1, 0

@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // printZones prints a row for each zone, and what the loss of a zone would mean.
-func printZones(w io.Writer, z *admin.Zones) {
+func printZones(w io.Writer, z *api.Zones) {
 	t := textfmt.Table{Head: []string{"ZONE", "AVAILABLE WORKERS"}}
 	if z.Summary != "" {
 		t.Head = []string{"ZONE", "REPLICAS", "VOTERS", "AVAILABLE WORKERS"}
@@ -45,8 +45,8 @@ func countReachable(reachable, total int) string {
 // no such column.
 type zoneColumn bool
 
-func zoneColumnOf(workers []admin.Worker) zoneColumn {
-	return zoneColumn(slices.ContainsFunc(workers, func(w admin.Worker) bool { return w.Zone != "" }))
+func zoneColumnOf(workers []api.Worker) zoneColumn {
+	return zoneColumn(slices.ContainsFunc(workers, func(w api.Worker) bool { return w.Zone != "" }))
 }
 
 // insert returns the cells of a row with the zone, if the table has the column.

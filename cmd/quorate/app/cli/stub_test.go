@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -62,7 +62,7 @@ func respond(w http.ResponseWriter, r *http.Request, response any) {
 func resolveUndeclared(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	id := appid.Parse(q.Get("context")).WithoutFinalSlash()
-	respond(w, r, admin.Selector{Host: id.Host, Path: string(id.Path), Balancer: q.Get("balancer")})
+	respond(w, r, api.Selector{Host: id.Host, Path: string(id.Path), Balancer: q.Get("balancer")})
 }
 
 // stubs is a replica without declared sites. It responds with 409 to the requests for which it has no stub.
@@ -70,7 +70,7 @@ type stubs []stub
 
 func (all stubs) handler() http.Handler {
 	mux := http.NewServeMux()
-	for _, s := range append(stubs{{"/", []any{http.StatusConflict}}, on(admin.ResolveSelector, http.HandlerFunc(resolveUndeclared))}, all...) {
+	for _, s := range append(stubs{{"/", []any{http.StatusConflict}}, on(api.ResolveSelector, http.HandlerFunc(resolveUndeclared))}, all...) {
 		var requests atomic.Int32
 		mux.HandleFunc(s.pattern, func(w http.ResponseWriter, r *http.Request) {
 			respond(w, r, s.responses[min(int(requests.Add(1)), len(s.responses))-1])
@@ -140,13 +140,13 @@ func wantText(t *testing.T, got any, want string) {
 }
 
 // shopWorker returns an available worker that has /shop on one virtual host.
-func shopWorker(name string, aliases ...string) admin.Worker {
-	return admin.Worker{Route: name, Status: "up", Usable: true, Why: "accepts new sessions",
-		Contexts: []admin.Context{{Path: "/shop", Aliases: aliases, Status: "ENABLED", Effective: "ENABLED"}}}
+func shopWorker(name string, aliases ...string) api.Worker {
+	return api.Worker{Route: name, Status: "up", Usable: true, Why: "accepts new sessions",
+		Contexts: []api.Context{{Path: "/shop", Aliases: aliases, Status: "ENABLED", Effective: "ENABLED"}}}
 }
 
-func listing(workers ...admin.Worker) stub {
-	return on(admin.ListWorkers, admin.Workers{Workers: workers})
+func listing(workers ...api.Worker) stub {
+	return on(api.ListWorkers, api.Workers{Workers: workers})
 }
 
 func closedPipe() io.Writer {

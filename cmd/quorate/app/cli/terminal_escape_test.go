@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
 )
@@ -70,24 +70,24 @@ func hostileReplica(t *testing.T, refuses bool) (address string) {
 			w.WriteHeader(http.StatusConflict)
 			answer(w, new(struct{ Error, Detail, Hint string }))
 		case path == "/api/v1/status":
-			answer(w, new(admin.Status))
+			answer(w, new(api.Status))
 		case path == "/api/v1/workers" && r.Method == "POST":
-			answer(w, new(admin.Added))
+			answer(w, new(api.Added))
 		case path == "/api/v1/workers":
-			answer(w, new(admin.Workers))
+			answer(w, new(api.Workers))
 		case path == "/api/v1/why":
-			answer(w, new(admin.Why))
+			answer(w, new(api.Why))
 		case path == "/api/v1/doctor":
-			answer(w, new(admin.Findings))
+			answer(w, new(api.Findings))
 		case path == "/api/v1/events":
 			fmt.Fprint(w, "data: ")
-			answer(w, new(admin.Event))
+			answer(w, new(api.Event))
 		case strings.HasPrefix(path, "/api/v1/replicas/"):
-			answer(w, new(admin.Removed))
+			answer(w, new(api.Removed))
 		case path == "/api/v1/transfer":
-			answer(w, new(admin.TransferResult))
+			answer(w, new(api.TransferResult))
 		default:
-			answer(w, new(admin.Drain))
+			answer(w, new(api.Drain))
 		}
 	}))
 	t.Cleanup(s.Close)

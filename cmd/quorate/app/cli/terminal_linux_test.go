@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/requestlog"
 )
 
@@ -42,12 +42,12 @@ func TestPromptNeedsATerminalInBothDirections(t *testing.T) {
 }
 
 func TestCommandsPromptAndAdviseOnATerminal(t *testing.T) {
-	change := admin.Settings{Diff: "+voters: 5", Doubts: []string{"too few replicas"}, Changes: []admin.SettingChange{{Key: "shared.voters", From: "3", To: "5"}}}
+	change := api.Settings{Diff: "+voters: 5", Doubts: []string{"too few replicas"}, Changes: []api.SettingChange{{Key: "shared.voters", From: "3", To: "5"}}}
 	t.Setenv("QUORATE_ADDR", stubs{
-		on(admin.ChangeSettings, change),
-		on(admin.RemoveReplica, "{}"),
-		on(admin.RunDoctor, "{}"),
-		on(admin.SearchRequests, requestlog.Result{Requests: []requestlog.Request{{ID: "r1"}}}),
+		on(api.ChangeSettings, change),
+		on(api.RemoveReplica, "{}"),
+		on(api.RunDoctor, "{}"),
+		on(api.SearchRequests, requestlog.Result{Requests: []requestlog.Request{{ID: "r1"}}}),
 	}.start(t))
 	for _, c := range []struct{ command, stdout, screen string }{
 		{"config revert --to 7", "shared.voters   3 -> 5\n", "+voters: 5\nquorate: warning: too few replicas\nApply this change? [y/N] "},
@@ -83,7 +83,7 @@ func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
 		{"", "n\n", done, "Nothing to finalize: the cluster uses log schema 11.\n"},
 		{"", "n\n", `{"from": 7, "to": 7}`, "Nothing to finalize: the cluster uses log schema 7. For log schema 11, first upgrade all replicas to this version.\n"},
 	} {
-		t.Setenv("QUORATE_ADDR", stubs{on(admin.FinalizeUpgrade, c.response)}.start(t))
+		t.Setenv("QUORATE_ADDR", stubs{on(api.FinalizeUpgrade, c.response)}.start(t))
 		keyboard, terminal := openTerminal(t)
 		keyboard.WriteString(c.typed)
 		var stdout strings.Builder
@@ -91,16 +91,16 @@ func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
 		wantText(t, &stdout, c.stdout)
 	}
 	runStubbed(t, []stubbedCommand{
-		{"upgrade finalize", stubs{on(admin.FinalizeUpgrade, pending)}, 0, "Finalized ...\n"},
-		{"upgrade finalize", stubs{on(admin.FinalizeUpgrade, admin.Finalized{From: 10, To: 11, ServeWithoutSite: true})}, 0,
+		{"upgrade finalize", stubs{on(api.FinalizeUpgrade, pending)}, 0, "Finalized ...\n"},
+		{"upgrade finalize", stubs{on(api.FinalizeUpgrade, api.Finalized{From: 10, To: 11, ServeWithoutSite: true})}, 0,
 			"Finalized ...\nThe finalization sets shared.serve_without_site to true...\n...\n"},
 	})
 }
 
 func TestPipedOutputSkipsNoConfirmation(t *testing.T) {
-	running := admin.Status{Replicas: []admin.Replica{{Name: "lb2", Reachable: true}}}
+	running := api.Status{Replicas: []api.Replica{{Name: "lb2", Reachable: true}}}
 	t.Setenv("QUORATE_ADDR", stubs{
-		on(admin.FinalizeUpgrade, `{"from": 10, "to": 11}`), on(admin.GetStatus, running), on(admin.RemoveReplica, "{}"),
+		on(api.FinalizeUpgrade, `{"from": 10, "to": 11}`), on(api.GetStatus, running), on(api.RemoveReplica, "{}"),
 	}.start(t))
 	for _, command := range []string{"upgrade finalize", "replicas remove lb2 -o json"} {
 		for flags, want := range map[string]int{"": 1, " --yes": 0} {

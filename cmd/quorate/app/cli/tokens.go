@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func tokensCommand(g *globals) *cobra.Command {
@@ -66,8 +67,8 @@ func tokensAddCommand(g *globals) *cobra.Command {
 			if err := rights.validate(); err != nil {
 				return err
 			}
-			request := admin.AddTokenRequest{Name: args[0], Role: rights.role, Balancer: rights.balancer, Lifetime: lifetime.Seconds(), Reason: reason}
-			did, raw, err := admin.AddToken.Call(cmd.Context(), g.client, request)
+			request := api.AddTokenRequest{Name: args[0], Role: rights.role, Balancer: rights.balancer, Lifetime: lifetime.Seconds(), Reason: reason}
+			did, raw, err := api.AddToken.Call(cmd.Context(), g.client, request)
 			if err != nil {
 				return fmt.Errorf("tokens add: %w", err)
 			}
@@ -93,7 +94,7 @@ func tokensAddCommand(g *globals) *cobra.Command {
 
 // listTokens prints the tokens with their expiry and last use.
 func (g *globals) listTokens(ctx context.Context) error {
-	list, raw, err := admin.ListTokens.Call(ctx, g.client, endpoint.None{})
+	list, raw, err := api.ListTokens.Call(ctx, g.client, endpoint.None{})
 	if err != nil {
 		return fmt.Errorf("tokens: %w", err)
 	}
@@ -134,7 +135,7 @@ func tokensRevokeCommand(g *globals) *cobra.Command {
 		Example:    "  quorate tokens revoke alice\n  quorate tokens revoke pipeline --reason \"found in a build log\"",
 		Args:       cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			did, raw, err := admin.RevokeToken.Call(cmd.Context(), g.client, admin.RevokeTokenRequest{Name: args[0], Reason: reason})
+			did, raw, err := api.RevokeToken.Call(cmd.Context(), g.client, api.RevokeTokenRequest{Name: args[0], Reason: reason})
 			if err != nil {
 				return fmt.Errorf("tokens revoke: %w", err)
 			}

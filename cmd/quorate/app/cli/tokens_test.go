@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/test/servertest"
 )
@@ -47,7 +47,7 @@ func TestTokenWorksFromAddingUntilRevocation(t *testing.T) {
 	runWith(alice, "upgrade finalize --dry-run").want(t, 0, "Nothing to finalize")
 	runWith(alice, "upgrade finalize").want(t, 1, "admin role")
 
-	var list admin.Tokens
+	var list api.Tokens
 	runWith(ops, "tokens list -o json").decode(t, &list)
 	if len(list.Tokens) != 2 || list.Tokens[0].Expires == nil || list.Tokens[0].LastUsed == nil {
 		t.Fatalf("the tokens are %+v", list.Tokens)

@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
-	"github.com/spf13/cobra"
 )
 
 func upgradeCommand(g *globals) *cobra.Command {
@@ -37,7 +38,7 @@ terminal, the command prompts for confirmation.`,
 					return fmt.Errorf("upgrade finalize: %w", err)
 				}
 			}
-			did, raw, err := g.finalize(cmd.Context(), admin.FinalizeRequest{DryRun: dry, Force: force})
+			did, raw, err := g.finalize(cmd.Context(), api.FinalizeRequest{DryRun: dry, Force: force})
 			switch {
 			case err != nil:
 				return fmt.Errorf("upgrade finalize: %w", err)
@@ -60,7 +61,7 @@ terminal, the command prompts for confirmation.`,
 }
 
 // describeStoredSettings returns the further lines for a finalization that stores a setting, or "".
-func describeStoredSettings(did admin.Finalized) string {
+func describeStoredSettings(did api.Finalized) string {
 	if !did.ServeWithoutSite {
 		return ""
 	}
@@ -69,8 +70,8 @@ func describeStoredSettings(did admin.Finalized) string {
 
 // finalize calls the API. A refused upgrade of a package leaves this program beside replicas of 0.9.0, so it
 // prints the reasons with which their routing check refuses.
-func (g *globals) finalize(ctx context.Context, q admin.FinalizeRequest) (admin.Finalized, []byte, error) {
-	did, raw, err := admin.FinalizeUpgrade.Call(ctx, g.client, q)
+func (g *globals) finalize(ctx context.Context, q api.FinalizeRequest) (api.Finalized, []byte, error) {
+	did, raw, err := api.FinalizeUpgrade.Call(ctx, g.client, q)
 	if refusal, ok := errors.AsType[*endpoint.Error](err); ok {
 		g.printNotes(refusal.Notes)
 	} else if err == nil && q.DryRun && did.From < fsm.MinSchema {
@@ -81,7 +82,7 @@ func (g *globals) finalize(ctx context.Context, q admin.FinalizeRequest) (admin.
 
 // confirmFinalize prompts if there is an upgrade that can be finalized.
 func (g *globals) confirmFinalize(ctx context.Context, force bool) error {
-	would, _, err := g.finalize(ctx, admin.FinalizeRequest{DryRun: true, Force: force})
+	would, _, err := g.finalize(ctx, api.FinalizeRequest{DryRun: true, Force: force})
 	if err != nil || would.From == would.To {
 		return err
 	}

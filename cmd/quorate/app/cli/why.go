@@ -11,21 +11,22 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy/route"
-	"github.com/spf13/cobra"
 )
 
 // maxWhyWorkers limits the number of workers that printWhy lists.
 const maxWhyWorkers = 20
 
 // printWhy prints the steps of a routing decision, one per line.
-func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
+func printWhy(w io.Writer, why *api.Why, zone *time.Location) {
 	workers := 0
 	for _, s := range why.Steps {
 		if s.Step == "worker" {
@@ -92,8 +93,8 @@ func (f *requestFlags) addFlags(c *cobra.Command) {
 
 // buildRequest validates the flags and the optional URL argument, and returns the request that they
 // describe.
-func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyRequest, error) {
-	q := admin.WhyRequest{Host: f.host, Path: f.path, Cookies: f.cookies, Headers: f.headers, At: f.at,
+func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (api.WhyRequest, error) {
+	q := api.WhyRequest{Host: f.host, Path: f.path, Cookies: f.cookies, Headers: f.headers, At: f.at,
 		Method: f.method, Scheme: f.scheme, Port: f.port, Certificate: f.certificate}
 	var err error
 	if q.Client, err = netip.ParseAddr(f.client); err != nil {
@@ -103,7 +104,7 @@ func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyR
 		return q, usageError{fmt.Errorf("--port: %d: must be 1 to 65535", q.Port)}
 	}
 	for _, line := range q.Headers {
-		if err := admin.CheckHeader(line); err != nil {
+		if err := api.CheckHeader(line); err != nil {
 			return q, usageError{fmt.Errorf("--header %q: %w", line, err)}
 		}
 	}
@@ -122,7 +123,7 @@ func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyR
 	if requestlog.LooksLikeID(args[0]) {
 		return q, usageError{textfmt.WithHint(fmt.Errorf("%s is the ID of a request, not a URL", args[0]), "A running cluster can explain it: quorate why "+args[0])}
 	}
-	scheme, host, path, ok := admin.SplitURL(args[0])
+	scheme, host, path, ok := api.SplitURL(args[0])
 	if !ok {
 		return q, usageError{fmt.Errorf("%q: must be http://HOST/PATH, HOST/PATH or /PATH", args[0])}
 	}
@@ -134,7 +135,7 @@ func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyR
 
 // releaseFor returns the command that ends the drains and holds that make a request fail, and
 // reports whether there are any.
-func releaseFor(why *admin.Why) (textfmt.CommandLine, bool) {
+func releaseFor(why *api.Why) (textfmt.CommandLine, bool) {
 	if h := why.Hold; h != nil {
 		return (&holdTarget{Path: h.Context, Alias: h.Alias}).releaseCommandLine(), true
 	}
@@ -154,7 +155,7 @@ func releaseFor(why *admin.Why) (textfmt.CommandLine, bool) {
 // withEarliestHint adds the earliest available point in time to an error about a time before the
 // start of the history.
 func withEarliestHint(err error) error {
-	if first := admin.EarliestMoment(err); first != "" {
+	if first := api.EarliestMoment(err); first != "" {
 		return textfmt.WithHint(err, "Earliest available point in time: --at "+first)
 	}
 	return err
@@ -198,7 +199,7 @@ its routing and the events around it. This requires the drain role.`,
 				}
 				q.At = m.String()
 			}
-			why, raw, err := admin.ExplainRouting.Call(cmd.Context(), g.client, q)
+			why, raw, err := api.ExplainRouting.Call(cmd.Context(), g.client, q)
 			if err != nil {
 				return withEarliestHint(err)
 			}
@@ -209,7 +210,7 @@ its routing and the events around it. This requires the drain role.`,
 			if q.IsConnection() && why.Status != nil && *why.Status == http.StatusForbidden && !cmd.Flags().Changed("client") {
 				fmt.Fprintln(g.stderr, "To ask for another client, add --client ADDRESS")
 			}
-			isForFile := slices.ContainsFunc(why.Steps, func(s admin.Step) bool { return s.Step == "file" })
+			isForFile := slices.ContainsFunc(why.Steps, func(s api.Step) bool { return s.Step == "file" })
 			if why.Status != nil && *why.Status == http.StatusNotFound && !isForFile {
 				fmt.Fprintln(g.stderr, "To list the deployed applications: quorate contexts")
 			}
@@ -226,7 +227,7 @@ its routing and the events around it. This requires the drain role.`,
 				live, _ := g.liveVersionsAt(cmd.Context(), appid.ID{Host: q.Host, Path: fsm.Path(why.Context)}, "") // an error only omits the advice
 				printTruncatedList(g.stdout, describeIdleVersions(live, describeLiveVersion))
 			}
-			if len(args) == 1 && slices.ContainsFunc(g.knownWorkers(cmd.Context()), func(w admin.Worker) bool { return w.Route == args[0] }) {
+			if len(args) == 1 && slices.ContainsFunc(g.knownWorkers(cmd.Context()), func(w api.Worker) bool { return w.Route == args[0] }) {
 				show := textfmt.Command("quorate", "workers").Operands(args[0])
 				if _, rest, _ := cmd.Root().Find([]string{"workers", args[0]}); len(rest) == 0 { // the worker has the same name as a subcommand
 					show = show.Separated()

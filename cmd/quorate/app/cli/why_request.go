@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 // explainRequest implements `quorate why REQUEST-ID`.
@@ -21,7 +22,7 @@ func (g *globals) explainRequest(cmd *cobra.Command, id string) error {
 			return usageError{fmt.Errorf("--%s describes a simulated request, and cannot be combined with a request ID", name)}
 		}
 	}
-	report, raw, err := admin.GetRequest.Call(cmd.Context(), g.client, admin.RequestLookup{ID: id})
+	report, raw, err := api.GetRequest.Call(cmd.Context(), g.client, api.RequestLookup{ID: id})
 	if missing, ok := errors.AsType[*endpoint.Error](err); ok && missing.Notes != nil {
 		return textfmt.WithHint(errors.New(missing.Detail), strings.Join(missing.Notes, "\n"))
 	} else if err != nil {
@@ -35,7 +36,7 @@ func (g *globals) explainRequest(cmd *cobra.Command, id string) error {
 	return nil
 }
 
-func printRequestReport(w io.Writer, report *admin.RequestReport, zone *time.Location) {
+func printRequestReport(w io.Writer, report *api.RequestReport, zone *time.Location) {
 	r := report.Request
 	line := func(label, format string, args ...any) {
 		fmt.Fprintf(w, "%-7s  %s\n", label, textfmt.Fold(w, textfmt.Plain(fmt.Sprintf(format, args...)), strings.Repeat(" ", 9)))
@@ -70,7 +71,7 @@ func printRequestReport(w io.Writer, report *admin.RequestReport, zone *time.Loc
 	}
 	if len(report.Routing) > 0 {
 		fmt.Fprintf(w, "\nRouting, with the state at index %d:\n", r.Index)
-		printWhy(w, &admin.Why{Steps: report.Routing}, zone)
+		printWhy(w, &api.Why{Steps: report.Routing}, zone)
 	}
 	if len(report.Events) > 0 {
 		fmt.Fprintln(w, "\nEvents within a minute:")

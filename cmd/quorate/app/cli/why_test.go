@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
 )
 
 func TestWhySaysThatARequestCountedAsAFailure(t *testing.T) {
 	var output strings.Builder
-	printRequestReport(&output, &admin.RequestReport{Request: &requestlog.Request{Kind: outcome.Incomplete}}, time.UTC)
+	printRequestReport(&output, &api.RequestReport{Request: &requestlog.Request{Kind: outcome.Incomplete}}, time.UTC)
 	wantText(t, &output, "request ...\nfrom ...\noutcome ...\ncounted  as a failure: incomplete\nsource ...\n")
 }

@@ -12,12 +12,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy/route"
-	"github.com/spf13/cobra"
 )
 
 func workersCommand(g *globals) *cobra.Command {
@@ -49,7 +50,7 @@ subcommand, put -- before it. While a worker is named list,
 // showWorkers prints all workers, or the one that args names. A non-empty at selects an earlier state.
 // If spelledList is true, the command was `workers list`, which names a worker if one has that name.
 func (g *globals) showWorkers(ctx context.Context, args []string, at string, spelledList bool) (err error) {
-	var q admin.AtRequest
+	var q api.AtRequest
 	var moment history.Moment
 	if at != "" {
 		moment, err = g.momentFlag("at", at)
@@ -58,7 +59,7 @@ func (g *globals) showWorkers(ctx context.Context, args []string, at string, spe
 		}
 		q.At = moment.String()
 	}
-	list, raw, err := admin.ListWorkers.Call(ctx, g.client, q)
+	list, raw, err := api.ListWorkers.Call(ctx, g.client, q)
 	if err != nil {
 		return withEarliestHint(err)
 	}
@@ -87,7 +88,7 @@ func (g *globals) showWorkers(ctx context.Context, args []string, at string, spe
 	default:
 		printWorkers(g.stdout, &list, g.colourMode())
 		if len(args) == 0 && len(list.Workers) == 0 {
-			status, _, _ := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{}) // an error only skips the advice
+			status, _, _ := api.GetStatus.Call(ctx, g.client, api.AtRequest{}) // an error only skips the advice
 			printRegistrationAdvice(g.stdout, status.Replica.Addresses)
 		}
 	}
@@ -95,7 +96,7 @@ func (g *globals) showWorkers(ctx context.Context, args []string, at string, spe
 }
 
 // printRegistrationAdvice prints where workers can register, if the replica has an MCMP listener.
-func printRegistrationAdvice(w io.Writer, a admin.Addresses) {
+func printRegistrationAdvice(w io.Writer, a api.Addresses) {
 	if len(a.MCMP) > 0 {
 		fmt.Fprintf(w, "Workers register at %s (mcmp.listeners).\n", strings.Join(a.MCMP, ", "))
 	}
@@ -104,7 +105,7 @@ func printRegistrationAdvice(w io.Writer, a admin.Addresses) {
 // printStopAdvice says whether a draining or held worker can be stopped. It prints nothing if the
 // replica does not respond.
 func (g *globals) printStopAdvice(ctx context.Context, worker string) {
-	now, _, err := admin.GetWorkerDrain.Call(ctx, g.client, admin.WorkerDrainRequest{Route: worker})
+	now, _, err := api.GetWorkerDrain.Call(ctx, g.client, api.WorkerDrainRequest{Route: worker})
 	if err != nil || now.Hold == nil {
 		return
 	}
@@ -116,15 +117,15 @@ func (g *globals) printStopAdvice(ctx context.Context, worker string) {
 
 // filterByWorker reduces list to the entries for the named worker. It returns an error if there are
 // none.
-func filterByWorker(list *admin.Workers, name string) error {
+func filterByWorker(list *api.Workers, name string) error {
 	if !mentionsWorker(list, name) {
 		return fmt.Errorf("workers: no worker %q; %s", name, describeKnownWorkers(list.Workers))
 	}
-	list.Workers = slices.DeleteFunc(list.Workers, func(w admin.Worker) bool { return w.Route != name })
-	list.Away = slices.DeleteFunc(list.Away, func(a admin.Away) bool { return a.Route != name })
-	list.Refused = slices.DeleteFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker != name })
-	maps.DeleteFunc(list.AwayWeights, func(route string, _ *admin.Weight) bool { return route != name })
-	list.Unavailable = slices.DeleteFunc(list.Unavailable, func(u admin.Unavailable) bool { return !slices.Contains(u.Workers, name) })
+	list.Workers = slices.DeleteFunc(list.Workers, func(w api.Worker) bool { return w.Route != name })
+	list.Away = slices.DeleteFunc(list.Away, func(a api.Away) bool { return a.Route != name })
+	list.Refused = slices.DeleteFunc(list.Refused, func(r api.RefusedWorker) bool { return r.Worker != name })
+	maps.DeleteFunc(list.AwayWeights, func(route string, _ *api.Weight) bool { return route != name })
+	list.Unavailable = slices.DeleteFunc(list.Unavailable, func(u api.Unavailable) bool { return !slices.Contains(u.Workers, name) })
 	list.Applications, list.Rollouts = nil, nil
 	list.LiveVersions = nil
 	return nil
@@ -132,21 +133,21 @@ func filterByWorker(list *admin.Workers, name string) error {
 
 // mentionsWorker reports whether the named worker is registered, was rejected, or has a drain, a
 // hold or a weight.
-func mentionsWorker(list *admin.Workers, name string) bool {
+func mentionsWorker(list *api.Workers, name string) bool {
 	_, hasWeight := list.AwayWeights[name]
 	return hasWeight ||
-		slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Route == name }) ||
-		slices.ContainsFunc(list.Away, func(a admin.Away) bool { return a.Route == name }) ||
-		slices.ContainsFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker == name })
+		slices.ContainsFunc(list.Workers, func(w api.Worker) bool { return w.Route == name }) ||
+		slices.ContainsFunc(list.Away, func(a api.Away) bool { return a.Route == name }) ||
+		slices.ContainsFunc(list.Refused, func(r api.RefusedWorker) bool { return r.Worker == name })
 }
 
-func describeKnownWorkers(workers []admin.Worker) string {
+func describeKnownWorkers(workers []api.Worker) string {
 	var names []string
 	for _, w := range workers {
 		names = append(names, w.Route)
 	}
 	slices.SortFunc(names, textfmt.Natural)
-	return admin.ThereAre("no workers are registered", names)
+	return api.ThereAre("no workers are registered", names)
 }
 
 func workersRemoveCommand(g *globals) *cobra.Command {
@@ -178,7 +179,7 @@ replicates them. A running mod_cluster worker registers again; use
 					after = reregistrationNote(w)
 				}
 			}
-			did, raw, err := admin.RemoveWorker.Call(cmd.Context(), g.client, admin.RemoveWorkerRequest{Route: args[0], Reason: reason})
+			did, raw, err := api.RemoveWorker.Call(cmd.Context(), g.client, api.RemoveWorkerRequest{Route: args[0], Reason: reason})
 			if err != nil {
 				return fmt.Errorf("workers remove: %w", err)
 			}
@@ -200,7 +201,7 @@ replicates them. A running mod_cluster worker registers again; use
 
 // previewRemoval prints the effect of removing a worker.
 func (g *globals) previewRemoval(ctx context.Context, worker, reason string) error {
-	would, raw, err := admin.RemoveWorker.Call(ctx, g.client, admin.RemoveWorkerRequest{Route: worker, Reason: reason, DryRun: true})
+	would, raw, err := api.RemoveWorker.Call(ctx, g.client, api.RemoveWorkerRequest{Route: worker, Reason: reason, DryRun: true})
 	if err != nil {
 		return fmt.Errorf("workers remove: %w", err)
 	}
@@ -209,7 +210,7 @@ func (g *globals) previewRemoval(ctx context.Context, worker, reason string) err
 
 // reregistrationNote explains what happens after a running worker is removed. The worker cannot be
 // held until it has registered again.
-func reregistrationNote(w admin.Worker) string {
+func reregistrationNote(w api.Worker) string {
 	if w.Hold != nil {
 		return "It is still running, so it will register again. Its " + w.Hold.Mode + " remains in effect."
 	}
@@ -219,7 +220,7 @@ func reregistrationNote(w admin.Worker) string {
 
 // knownWorkers returns the registered workers on a best-effort basis. It waits at most one second
 // and ignores errors.
-func (g *globals) knownWorkers(ctx context.Context) []admin.Worker {
+func (g *globals) knownWorkers(ctx context.Context) []api.Worker {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	client, err := g.newClient()
@@ -234,7 +235,7 @@ const loadLegend = "LOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out
 
 const provisionalNote = "provisional: only this replica routes to it, because the cluster has not stored its registration"
 
-func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
+func workerTable(workers []api.Worker, c textfmt.Colour) *textfmt.Table {
 	zones := zoneColumnOf(workers)
 	t := &textfmt.Table{
 		Head:  zones.insert("ZONE", "WORKER", "ADDRESS", "LOAD", "CONTEXTS", "IN FLIGHT", "STATUS"),
@@ -274,7 +275,7 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 		for _, note := range unhealthyContexts(w) {
 			t.Note(note)
 		}
-		if len(w.Unrouted) > 0 && !slices.ContainsFunc(w.Contexts, func(c admin.Context) bool { return !c.Displaced }) {
+		if len(w.Unrouted) > 0 && !slices.ContainsFunc(w.Contexts, func(c api.Context) bool { return !c.Displaced }) {
 			t.Note("no site routes to its applications; see `quorate contexts`")
 		}
 		for _, m := range w.Missing {
@@ -286,10 +287,10 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 
 // isServingNormally reports whether a worker receives its share of new sessions, so that its status
 // needs no explanation.
-func isServingNormally(w admin.Worker) bool { return w.Usable && w.Status == route.StatusUp }
+func isServingNormally(w api.Worker) bool { return w.Usable && w.Status == route.StatusUp }
 
 // countWorkers returns a phrase such as "3 workers, 2 available".
-func countWorkers(workers []admin.Worker) string {
+func countWorkers(workers []api.Worker) string {
 	available, unknown := 0, 0
 	for i := range workers {
 		if w := &workers[i]; w.Usable && w.Unobserved {
@@ -318,9 +319,9 @@ func colourStatus(s string, c textfmt.Colour) string {
 	return c.Yellow(s)
 }
 
-func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
+func printWorkers(w io.Writer, list *api.Workers, c textfmt.Colour) {
 	workers := list.Workers
-	slices.SortFunc(workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	slices.SortFunc(workers, func(a, b api.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	switch {
 	case len(workers) > 0:
 		workerTable(workers, c).Print(w)
@@ -334,20 +335,20 @@ func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
 	printApplicationHolds(w, list.Applications)
 	printRolloutLines(w, list.Rollouts)
 	printTruncatedList(w, describeIdleVersions(list.LiveVersions, liveVersionLine))
-	if len(list.Rollouts) > 0 && slices.ContainsFunc(workers, func(x admin.Worker) bool { return x.Status == route.StatusStandby }) {
+	if len(list.Rollouts) > 0 && slices.ContainsFunc(workers, func(x api.Worker) bool { return x.Status == route.StatusStandby }) {
 		fmt.Fprintln(w, "In a rollout, the old version keeps its share even if it has only standbys.")
 	}
 }
 
 // printRefused lists the workers whose registration was rejected.
-func printRefused(w io.Writer, list []admin.RefusedWorker) {
+func printRefused(w io.Writer, list []api.RefusedWorker) {
 	for _, r := range list {
 		fmt.Fprintln(w, textfmt.Fold(w, fmt.Sprintf("%s from %s was rejected: %s.", cmp.Or(r.Worker, "An unnamed worker"), r.Source, r.Why), "  "))
 	}
 }
 
 // printApplicationHolds lists the applications that are drained or held on all workers.
-func printApplicationHolds(w io.Writer, list []admin.Intent) {
+func printApplicationHolds(w io.Writer, list []api.Intent) {
 	for _, x := range list {
 		i := holdTarget{Path: x.Context, Alias: x.Alias}
 		fmt.Fprintf(w, "%s%s: %s.\n  To release: %s\n", &i, otherNamesNote(&x), holdNote(&x.Hold), i.releaseCommandLine())
@@ -355,7 +356,7 @@ func printApplicationHolds(w io.Writer, list []admin.Intent) {
 }
 
 // otherNamesNote lists the further host names that a drain or hold covers, as in " (also www.shop.example)".
-func otherNamesNote(x *admin.Intent) string {
+func otherNamesNote(x *api.Intent) string {
 	names := slices.DeleteFunc(slices.Clone(x.OtherNames), func(name string) bool { return name == fsm.AnyName })
 	if len(names) == 0 {
 		return ""
@@ -365,7 +366,7 @@ func otherNamesNote(x *admin.Intent) string {
 
 // printHistoricalWorkers prints the workers at a past point in time, in the format of `replay
 // state`, followed by any caveats.
-func printHistoricalWorkers(w io.Writer, list *admin.Workers, m history.Moment, c textfmt.Colour, zone *time.Location) error {
+func printHistoricalWorkers(w io.Writer, list *api.Workers, m history.Moment, c textfmt.Colour, zone *time.Location) error {
 	at := formatPosition(list.Index, list.At, zone)
 	if !m.Time.IsZero() { // the last change can be much older than the requested time
 		at = fmt.Sprintf("%s: index %d, since %s", textfmt.Time(m.Time, zone), list.Index, timeIn(list.At, zone))
@@ -380,15 +381,15 @@ func printHistoricalWorkers(w io.Writer, list *admin.Workers, m history.Moment, 
 }
 
 // printUnregisteredHolds lists the drains and holds on workers that are not currently registered.
-func printUnregisteredHolds(w io.Writer, list []admin.Away) {
+func printUnregisteredHolds(w io.Writer, list []api.Away) {
 	for _, x := range list {
 		i := holdTarget{worker: x.Route, Path: x.Context}
 		fmt.Fprintf(w, "%s is not registered: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.releaseCommandLine())
 	}
 }
 
-func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Location) {
-	workerTable([]admin.Worker{x}, c).Print(w)
+func printWorker(w io.Writer, x api.Worker, c textfmt.Colour, zone *time.Location) {
+	workerTable([]api.Worker{x}, c).Print(w)
 	fmt.Fprintln(w, loadLegend)
 	from := "Registered %s from %s."
 	if x.Fixed {
@@ -426,7 +427,7 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 		}
 	}
 	t.Print(w)
-	printUnrouted(w, groupUnrouted([]admin.Worker{x}))
+	printUnrouted(w, groupUnrouted([]api.Worker{x}))
 	var yes, no []string
 	for name, ok := range x.Reachable {
 		if ok {
@@ -482,7 +483,7 @@ func restartAdvice(names, unasked []string) string {
 }
 
 // heldContexts describes the contexts that are drained or held on this worker only.
-func heldContexts(w admin.Worker) (list []string) {
+func heldContexts(w api.Worker) (list []string) {
 	for _, c := range w.Contexts {
 		if c.Hold != nil && !c.Hold.AllWorkers {
 			list = append(list, c.Path+" "+describeHold(c.Hold))
@@ -492,7 +493,7 @@ func heldContexts(w admin.Worker) (list []string) {
 }
 
 // unhealthyContexts describes the first few applications that are unhealthy on a reachable worker.
-func unhealthyContexts(w admin.Worker) (list []string) {
+func unhealthyContexts(w api.Worker) (list []string) {
 	const limit = 3
 	for _, c := range w.Contexts {
 		if c.Health != nil && !c.Health.Standby && w.Status != "unreachable" {
@@ -506,7 +507,7 @@ func unhealthyContexts(w admin.Worker) (list []string) {
 }
 
 // describeHold describes the effect of a drain or hold, as in "held by ops".
-func describeHold(h *admin.Hold) string {
+func describeHold(h *api.Hold) string {
 	text := map[string]string{"drain": "draining", "hold": "held"}[h.Mode] + " by " + h.By
 	if h.AllWorkers {
 		text += " on all workers"
@@ -515,7 +516,7 @@ func describeHold(h *admin.Hold) string {
 }
 
 // holdNote describes a drain or hold with its reason, as in: hold by ops ("kernel update").
-func holdNote(h *admin.Hold) string {
+func holdNote(h *api.Hold) string {
 	text := h.Mode + " by " + h.By
 	if h.Reason != "" {
 		text += fmt.Sprintf(" (%q)", h.Reason)

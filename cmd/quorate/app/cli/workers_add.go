@@ -9,9 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/config"
 	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/config"
 )
 
 // staticWorker is an item of shared.workers. Omitted fields take their default values.
@@ -78,7 +79,7 @@ func (w *staticWorker) add(ctx context.Context, g *globals, replace bool) error 
 	if _, err := config.LoadWorker(item); err != nil {
 		return usageError{fmt.Errorf("workers add: %w", withFlagName(err))}
 	}
-	did, raw, err := admin.AddWorker.Call(ctx, g.client, admin.AddWorkerRequest{Worker: item, Replace: replace})
+	did, raw, err := api.AddWorker.Call(ctx, g.client, api.AddWorkerRequest{Worker: item, Replace: replace})
 	if err != nil {
 		return fmt.Errorf("workers add: %w", err)
 	}
@@ -109,7 +110,7 @@ func (w *staticWorker) add(ctx context.Context, g *globals, replace bool) error 
 	return nil
 }
 
-func printAdded(w io.Writer, did *admin.Added) {
+func printAdded(w io.Writer, did *api.Added) {
 	what := "added"
 	switch {
 	case did.Index == 0:

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/roll"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -28,12 +28,12 @@ func newRollCluster(r *roller) rollCluster {
 	return rollCluster{r, &waiting}
 }
 
-func (r rollCluster) Workers(ctx context.Context) (admin.Workers, error) {
+func (r rollCluster) Workers(ctx context.Context) (api.Workers, error) {
 	return r.g.client.workers(ctx)
 }
 
-func (r rollCluster) Holds(ctx context.Context) ([]admin.Intent, error) {
-	status, _, err := admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{})
+func (r rollCluster) Holds(ctx context.Context) ([]api.Intent, error) {
+	status, _, err := api.GetStatus.Call(ctx, r.g.client, api.AtRequest{})
 	return status.Workers.Holds, err
 }
 
@@ -45,7 +45,7 @@ func (r rollCluster) drainerOf(t roll.Target) *drainer {
 	return &d
 }
 
-func (r rollCluster) HoldOf(ctx context.Context, t roll.Target) (hold *admin.Hold, err error) {
+func (r rollCluster) HoldOf(ctx context.Context, t roll.Target) (hold *api.Hold, err error) {
 	err = r.retry(ctx, t.Worker, false, func() error {
 		now, _, err := r.drainerOf(t).progress(ctx, r.g)
 		hold = now.Hold
@@ -127,28 +127,28 @@ func classify(err error, isUncertain bool) error {
 	return e
 }
 
-func (r rollCluster) Rolls(ctx context.Context) (admin.Rolls, error) {
-	list, _, err := admin.ListRolls.Call(ctx, r.g.client, endpoint.None{})
+func (r rollCluster) Rolls(ctx context.Context) (api.Rolls, error) {
+	list, _, err := api.ListRolls.Call(ctx, r.g.client, endpoint.None{})
 	return list, err
 }
 
-func changeRollRecord[Q any](ctx context.Context, r rollCluster, e endpoint.Endpoint[Q, admin.RollResult], q Q) error {
+func changeRollRecord[Q any](ctx context.Context, r rollCluster, e endpoint.Endpoint[Q, api.RollResult], q Q) error {
 	return r.retry(ctx, "record of the deployment", false, func() error {
 		_, _, err := e.Call(ctx, r.g.client, q)
 		return err
 	})
 }
 
-func (r rollCluster) StartRoll(ctx context.Context, q admin.RollStartRequest) error {
-	return changeRollRecord(ctx, r, admin.StartRoll, q)
+func (r rollCluster) StartRoll(ctx context.Context, q api.RollStartRequest) error {
+	return changeRollRecord(ctx, r, api.StartRoll, q)
 }
 
-func (r rollCluster) UpdateRoll(ctx context.Context, q admin.RollUpdateRequest) error {
-	return changeRollRecord(ctx, r, admin.UpdateRoll, q)
+func (r rollCluster) UpdateRoll(ctx context.Context, q api.RollUpdateRequest) error {
+	return changeRollRecord(ctx, r, api.UpdateRoll, q)
 }
 
-func (r rollCluster) EndRoll(ctx context.Context, q admin.RollEndRequest) error {
-	return changeRollRecord(ctx, r, admin.EndRoll, q)
+func (r rollCluster) EndRoll(ctx context.Context, q api.RollEndRequest) error {
+	return changeRollRecord(ctx, r, api.EndRoll, q)
 }
 
 // holdsAtOnce reports whether the operator does not want to wait for sessions. Their requests could
@@ -174,7 +174,7 @@ func (r rollCluster) AwaitRequests(ctx context.Context, t roll.Target) error {
 
 func (r rollCluster) awaitIdle(ctx context.Context, d *drainer, began time.Time) error {
 	d.g = r.waiting
-	var now admin.Drain
+	var now api.Drain
 	var raw []byte
 	err := r.retry(ctx, d.worker, false, func() (err error) {
 		now, raw, err = d.progress(ctx, d.g)
@@ -197,7 +197,7 @@ func (r rollCluster) awaitIdle(ctx context.Context, d *drainer, began time.Time)
 	return err
 }
 
-func (r rollCluster) Update(ctx context.Context, w admin.RollWorker) error {
+func (r rollCluster) Update(ctx context.Context, w api.RollWorker) error {
 	fmt.Fprintf(r.script.output, "%s: running %s\n", w.Route, textfmt.Plain(textfmt.Command(r.script.command...).String()))
 	return r.script.run(ctx, w, string(r.Application.Path))
 }
@@ -205,7 +205,7 @@ func (r rollCluster) Update(ctx context.Context, w admin.RollWorker) error {
 func (r rollCluster) AwaitReady(ctx context.Context, workers []string, aliases map[string]string, timeout time.Duration) (ready []string, err error) {
 	wait := readinessWait{g: r.waiting, path: string(r.Application.Path), aliases: aliases, ifReleased: true,
 		settle: r.Settle, timeout: r.Timeout, elapsed: r.Timeout - timeout}
-	err = wait.run(ctx, workers, func(name string, _ *admin.Readiness, raw []byte) error {
+	err = wait.run(ctx, workers, func(name string, _ *api.Readiness, raw []byte) error {
 		ready, r.readiness[name] = append(ready, name), raw
 		return nil
 	})

@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/roll"
 )
 
@@ -32,20 +32,20 @@ func anyProgram() string {
 // A replica without a quorum can still list a run that has ended, so its status alone proves nothing.
 func TestRollDryRunNeedsQuorumIfAllWorkersAreDrained(t *testing.T) {
 	t.Parallel()
-	var status admin.Status
-	status.Workers.Holds = []admin.Intent{{Route: "w1", Hold: admin.Hold{Mode: "drain", Reason: "workers roll of /shop"}}}
-	ended := admin.Roll{RollPlan: admin.RollPlan{RollKey: admin.RollKey{Context: "/shop", Run: 42}}, Workers: []admin.RollWorker{{Route: "w1", Stage: admin.RollUpdating}}}
+	var status api.Status
+	status.Workers.Holds = []api.Intent{{Route: "w1", Hold: api.Hold{Mode: "drain", Reason: "workers roll of /shop"}}}
+	ended := api.Roll{RollPlan: api.RollPlan{RollKey: api.RollKey{Context: "/shop", Run: 42}}, Workers: []api.RollWorker{{Route: "w1", Stage: api.RollUpdating}}}
 	stale := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		switch {
 		case r.Method != http.MethodGet:
 			http.Error(w, `{"code": "no_quorum", "detail": "the cluster has no leader"}`, http.StatusServiceUnavailable)
-		case r.URL.Path == admin.GetStatus.Path:
+		case r.URL.Path == api.GetStatus.Path:
 			json.NewEncoder(w).Encode(status)
-		case r.URL.Path == admin.ListRolls.Path:
-			json.NewEncoder(w).Encode(admin.Rolls{Rolls: []admin.Roll{ended}})
+		case r.URL.Path == api.ListRolls.Path:
+			json.NewEncoder(w).Encode(api.Rolls{Rolls: []api.Roll{ended}})
 		default:
-			json.NewEncoder(w).Encode(admin.Workers{Workers: []admin.Worker{}})
+			json.NewEncoder(w).Encode(api.Workers{Workers: []api.Worker{}})
 		}
 	}))
 	defer stale.Close()
@@ -58,9 +58,9 @@ func TestFailedRollReportsADrainOnlyIfItMayHaveBeenApplied(t *testing.T) {
 		var attempts atomic.Int64
 		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
-			case r.URL.Path == admin.ListWorkers.Path:
-				json.NewEncoder(w).Encode(admin.Workers{Workers: []admin.Worker{{Route: "w1", Contexts: []admin.Context{{Path: "/shop"}}}}})
-			case r.Method == http.MethodGet, strings.HasPrefix(r.URL.Path, admin.ListRolls.Path):
+			case r.URL.Path == api.ListWorkers.Path:
+				json.NewEncoder(w).Encode(api.Workers{Workers: []api.Worker{{Route: "w1", Contexts: []api.Context{{Path: "/shop"}}}}})
+			case r.Method == http.MethodGet, strings.HasPrefix(r.URL.Path, api.ListRolls.Path):
 				fmt.Fprint(w, "{}")
 			case attempts.Add(1) == 1:
 				http.Error(w, `{"code": "`+code+`", "detail": "no leader"}`, http.StatusServiceUnavailable)
@@ -132,7 +132,7 @@ func TestRollRetriesOnlyWhatMayPass(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
 			defer cancel()
-			g, output := stubs{on(admin.DrainWorker, c.status)}.connect()
+			g, output := stubs{on(api.DrainWorker, c.status)}.connect()
 			began := time.Now()
 			err := newRollCluster(&roller{g: g}).Change(ctx, roll.Change{Action: roll.Drain, Target: roll.Target{Worker: "w1"}, Patient: c.patient})
 			if statusCodeOf(err) != c.status || time.Since(began) != c.took {
@@ -145,7 +145,7 @@ func TestRollRetriesOnlyWhatMayPass(t *testing.T) {
 
 func TestForcedRollSkipsRequestsButNoticesARelease(t *testing.T) {
 	const released = "drain w1: released before the drain completed"
-	g, _ := stubs{on(admin.GetWorkerDrain, "{}")}.connect()
+	g, _ := stubs{on(api.GetWorkerDrain, "{}")}.connect()
 	cluster, target := newRollCluster(&roller{g: g, drain: drainer{idle: time.Minute, idleGiven: true}}), roll.Target{Worker: "w1"}
 	wantText(t, cluster.AwaitRequests(t.Context(), target), released)
 	cluster.force = true
@@ -157,7 +157,7 @@ func TestForcedRollSkipsRequestsButNoticesARelease(t *testing.T) {
 
 func TestRollClassifiesErrors(t *testing.T) {
 	for status, want := range map[int]error{404: roll.ErrAbsent, 409: roll.ErrRefused, 403: nil} {
-		g, _ := stubs{on(admin.GetWorkerDrain, status)}.connect()
+		g, _ := stubs{on(api.GetWorkerDrain, status)}.connect()
 		cluster, target := newRollCluster(&roller{g: g}), roll.Target{Worker: "w1"}
 		_, err := cluster.HoldOf(t.Context(), target)
 		for _, class := range []error{roll.ErrAbsent, roll.ErrRefused, roll.ErrUncertain} {
@@ -177,7 +177,7 @@ func TestRollClassifiesErrors(t *testing.T) {
 
 func TestRollWarnsOnlyAboutRealUnconfirmedChanges(t *testing.T) {
 	for dryRun, want := range map[bool]string{true: "", false: "quorate: warning: not confirmed by lb2: requests for w1 ...\n"} {
-		g, output := stubs{on(admin.HoldWorker, admin.Drain{Unconfirmed: []string{"lb2"}})}.connect()
+		g, output := stubs{on(api.HoldWorker, api.Drain{Unconfirmed: []string{"lb2"}})}.connect()
 		change := roll.Change{Action: roll.Hold, Target: roll.Target{Worker: "w1"}, DryRun: dryRun}
 		if err := newRollCluster(&roller{g: g}).Change(t.Context(), change); err != nil {
 			t.Error(err)
@@ -187,7 +187,7 @@ func TestRollWarnsOnlyAboutRealUnconfirmedChanges(t *testing.T) {
 }
 
 func TestPreviewOfARollIsNotRetried(t *testing.T) {
-	g, output := stubs{on(admin.DrainWorker, 503, "{}")}.connect()
+	g, output := stubs{on(api.DrainWorker, 503, "{}")}.connect()
 	r := &roller{g: g}
 	r.drain.dryRun = true
 	wantText(t, newRollCluster(r).Change(t.Context(), roll.Change{Action: roll.Drain, Target: roll.Target{Worker: "w1"}}), "lb1: refused")
@@ -197,6 +197,6 @@ func TestPreviewOfARollIsNotRetried(t *testing.T) {
 func TestRollNamesTheCommandThatItRuns(t *testing.T) {
 	g, output := stubs{}.connect()
 	r := &roller{g: g, script: rollScript{command: []string{"./absent", "v2"}, output: output}}
-	wantText(t, newRollCluster(r).Update(t.Context(), admin.RollWorker{Route: "w1"}), "w1: ./absent: ...")
+	wantText(t, newRollCluster(r).Update(t.Context(), api.RollWorker{Route: "w1"}), "w1: ./absent: ...")
 	wantText(t, output, "w1: running ./absent v2\n")
 }

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -26,7 +26,7 @@ type rollScript struct {
 	output  io.Writer
 }
 
-func (s *rollScript) run(ctx context.Context, w admin.RollWorker, path string) error {
+func (s *rollScript) run(ctx context.Context, w api.RollWorker, path string) error {
 	if s.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, s.timeout, errors.New("not done after "+textfmt.Duration(s.timeout)+" (--command-timeout)"))

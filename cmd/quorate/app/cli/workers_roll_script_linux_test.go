@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -22,9 +22,9 @@ func TestStoppedScriptReportsTheCause(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	script := rollScript{command: []string{"yes"}, output: writerFunc(cancel)}
-	wantText(t, script.run(ctx, admin.RollWorker{Route: "w1"}, "/shop"), "w1: yes: context canceled")
+	wantText(t, script.run(ctx, api.RollWorker{Route: "w1"}, "/shop"), "w1: yes: context canceled")
 	script = rollScript{command: []string{"sleep", "30"}, timeout: time.Millisecond}
-	wantText(t, script.run(t.Context(), admin.RollWorker{Route: "w1"}, "/shop"), "w1: sleep: not done after 1ms (--command-timeout)")
+	wantText(t, script.run(t.Context(), api.RollWorker{Route: "w1"}, "/shop"), "w1: sleep: not done after 1ms (--command-timeout)")
 }
 
 func TestScriptInheritsAFileAsItsOutput(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -126,9 +126,9 @@ func TestWorkersRoll(t *testing.T) {
 		result.wantOrder(t, "a1", "a2").want(t, 0)
 		wantHolds(t, s, "a")
 
-		var list admin.Workers
+		var list api.Workers
 		runAgainst(s, "workers -o json").decode(t, &list)
-		first := list.Workers[slices.IndexFunc(list.Workers, func(w admin.Worker) bool { return w.Route == "a1" })]
+		first := list.Workers[slices.IndexFunc(list.Workers, func(w api.Worker) bool { return w.Route == "a1" })]
 		want := fmt.Sprintf("QUORATE_CONTEXT=%%2Fall&QUORATE_WORKER=a1&QUORATE_WORKER_HOST=127.0.0.1&QUORATE_WORKER_PORT=%d", first.Port)
 		if got := result.deployments[0].Encode(); got != want {
 			t.Errorf("the variables are %s, want %s", got, want)

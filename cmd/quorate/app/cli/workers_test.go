@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestFilterByWorkerOmitsOtherApplications(t *testing.T) {
-	list := admin.Workers{
-		Workers:     []admin.Worker{{Route: "w1"}, {Route: "w2"}},
-		Unavailable: []admin.Unavailable{{Context: "/own", Workers: []string{"w1"}}, {Context: "/other", Workers: []string{"w2"}}},
+	list := api.Workers{
+		Workers:     []api.Worker{{Route: "w1"}, {Route: "w2"}},
+		Unavailable: []api.Unavailable{{Context: "/own", Workers: []string{"w1"}}, {Context: "/other", Workers: []string{"w2"}}},
 	}
 	if err := filterByWorker(&list, "w1"); err != nil || len(list.Unavailable) != 1 || list.Unavailable[0].Context != "/own" {
 		t.Errorf("got %+v and error %v, want only /own", list.Unavailable, err)
@@ -18,11 +18,11 @@ func TestFilterByWorkerOmitsOtherApplications(t *testing.T) {
 }
 
 func TestWorkersShowsOnlyTheNamedWorker(t *testing.T) {
-	replica := stubs{on(admin.ListWorkers, admin.Workers{
-		Workers:     []admin.Worker{shopWorker("list")},
-		Away:        []admin.Away{{Route: "w2", Hold: admin.Hold{Mode: "hold", By: "ops"}}},
-		Refused:     []admin.RefusedWorker{{Worker: "w3", Source: "192.0.2.3", Why: "bad port"}},
-		AwayWeights: map[string]*admin.Weight{"w4": {}},
+	replica := stubs{on(api.ListWorkers, api.Workers{
+		Workers:     []api.Worker{shopWorker("list")},
+		Away:        []api.Away{{Route: "w2", Hold: api.Hold{Mode: "hold", By: "ops"}}},
+		Refused:     []api.RefusedWorker{{Worker: "w3", Source: "192.0.2.3", Why: "bad port"}},
+		AwayWeights: map[string]*api.Weight{"w4": {}},
 	})}
 	const away = "w2 is not registered: hold by ops.\n  To release: quorate release w2\n"
 	runStubbed(t, []stubbedCommand{
@@ -36,46 +36,46 @@ func TestWorkersShowsOnlyTheNamedWorker(t *testing.T) {
 }
 
 func TestEarlierWorkersNeedAReplicaThatKnowsThem(t *testing.T) {
-	past := admin.Workers{Index: 7, At: "2026-11-24T21:00:00Z", VacantHosts: []string{"a.example"}}
+	past := api.Workers{Index: 7, At: "2026-11-24T21:00:00Z", VacantHosts: []string{"a.example"}}
 	runStubbed(t, []stubbedCommand{
-		{"workers --at 7", stubs{on(admin.ListWorkers, ifSent("at=7", past))}, 0,
+		{"workers --at 7", stubs{on(api.ListWorkers, ifSent("at=7", past))}, 0,
 			"at index 7, 2026-11-24 21:00:00 UTC\nthe remembered host name a.example has no worker\n0 workers, 0 available\n"},
 	})
 }
 
 func TestStopAdviceWarnsOnlyOfSessionsThatOutlastTheDrain(t *testing.T) {
 	const drained = "Drained: the worker can be stopped now. Idle for 2m.\n"
-	for want, progress := range map[string]admin.Drain{
+	for want, progress := range map[string]api.Drain{
 		"":      {},
-		drained: {Hold: &admin.Hold{Mode: "drain"}, Idle: 120, Sessions: &admin.DrainSessions{Timeout: 60}},
-		drained + "Note: idle sessions may still exist...\n": {Hold: &admin.Hold{Mode: "drain", Idle: 60}, Idle: 120, UntimedSessions: []string{"/shop"}},
+		drained: {Hold: &api.Hold{Mode: "drain"}, Idle: 120, Sessions: &api.DrainSessions{Timeout: 60}},
+		drained + "Note: idle sessions may still exist...\n": {Hold: &api.Hold{Mode: "drain", Idle: 60}, Idle: 120, UntimedSessions: []string{"/shop"}},
 	} {
-		g, output := stubs{on(admin.GetWorkerDrain, progress)}.connect()
+		g, output := stubs{on(api.GetWorkerDrain, progress)}.connect()
 		g.printStopAdvice(t.Context(), "w1")
 		wantText(t, output, want)
 	}
 }
 
 func TestUnobservedWorkersAreCountedAsUnknown(t *testing.T) {
-	available, unknown, held := admin.Worker{Usable: true}, admin.Worker{Usable: true, Unobserved: true}, admin.Worker{Unobserved: true}
-	wantText(t, countWorkers([]admin.Worker{available, held}), "2 workers, 1 available")
-	wantText(t, countWorkers([]admin.Worker{unknown, held}), "2 workers, 1 unknown")
-	wantText(t, countWorkers([]admin.Worker{available, unknown}), "2 workers, 1 available, 1 unknown")
+	available, unknown, held := api.Worker{Usable: true}, api.Worker{Usable: true, Unobserved: true}, api.Worker{Unobserved: true}
+	wantText(t, countWorkers([]api.Worker{available, held}), "2 workers, 1 available")
+	wantText(t, countWorkers([]api.Worker{unknown, held}), "2 workers, 1 unknown")
+	wantText(t, countWorkers([]api.Worker{available, unknown}), "2 workers, 1 available, 1 unknown")
 }
 
 func TestDetailsOfAWorkerIncludeAllThatConcernsIt(t *testing.T) {
 	w := shopWorker("w1")
-	w.Provisional, w.Hold = true, &admin.Hold{Mode: "drain"}
-	list := admin.Workers{Workers: []admin.Worker{w}, Refused: []admin.RefusedWorker{{Worker: "w1", Why: "bad port"}}}
-	addr := stubs{on(admin.ListWorkers, list), on(admin.GetWorkerDrain, admin.Drain{Hold: w.Hold, Idle: 120})}.start(t)
+	w.Provisional, w.Hold = true, &api.Hold{Mode: "drain"}
+	list := api.Workers{Workers: []api.Worker{w}, Refused: []api.RefusedWorker{{Worker: "w1", Why: "bad port"}}}
+	addr := stubs{on(api.ListWorkers, list), on(api.GetWorkerDrain, api.Drain{Hold: w.Hold, Idle: 120})}.start(t)
 	runOffline("workers w1 --addr "+addr).want(t, 0, "provisional:", "To release:", "can be stopped now", "was rejected: bad port")
 	runOffline("workers --at nonsense --addr "+addr).want(t, 2, "--at")
 }
 
 func TestWorkersQualifyAStandbyOnlyDuringARollout(t *testing.T) {
-	for _, rollouts := range [][]admin.Rollout{nil, {{}}} {
+	for _, rollouts := range [][]api.Rollout{nil, {{}}} {
 		var output strings.Builder
-		printWorkers(&output, &admin.Workers{Workers: []admin.Worker{{Route: "w1", Status: "standby"}}, Rollouts: rollouts}, false)
+		printWorkers(&output, &api.Workers{Workers: []api.Worker{{Route: "w1", Status: "standby"}}, Rollouts: rollouts}, false)
 		if strings.Contains(output.String(), "keeps its share") != (rollouts != nil) {
 			t.Error(&output)
 		}

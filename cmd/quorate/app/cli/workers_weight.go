@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 func workersWeightCommand(g *globals) *cobra.Command {
@@ -33,7 +34,7 @@ The weight stays in effect even if the worker restarts.`,
 			if !isPercentage || percent < 0 || percent > fsm.MaxWeight {
 				return usageError{fmt.Errorf("weight %q: must be a whole percentage from 0%% to %d%%, such as 10%%", args[1], fsm.MaxWeight)}
 			}
-			result, raw, err := admin.SetWorkerWeight.Call(cmd.Context(), g.client, admin.WeightRequest{Route: args[0], Percent: &percent, Reason: reason})
+			result, raw, err := api.SetWorkerWeight.Call(cmd.Context(), g.client, api.WeightRequest{Route: args[0], Percent: &percent, Reason: reason})
 			if err != nil {
 				return fmt.Errorf("workers weight: %w", err)
 			}
@@ -47,12 +48,12 @@ The weight stays in effect even if the worker restarts.`,
 }
 
 // weightNote describes a weight override in the same form as a hold.
-func weightNote(w *admin.Weight) string {
-	return holdNote(&admin.Hold{Mode: fmt.Sprintf("weight %d%%", w.Percent), By: w.By, Reason: w.Reason})
+func weightNote(w *api.Weight) string {
+	return holdNote(&api.Hold{Mode: fmt.Sprintf("weight %d%%", w.Percent), By: w.By, Reason: w.Reason})
 }
 
 // describeWeights lists the weight overrides for the status, each with the command that removes it.
-func describeWeights(weights map[string]*admin.Weight, now time.Time) (list []string) {
+func describeWeights(weights map[string]*api.Weight, now time.Time) (list []string) {
 	for _, route := range slices.SortedFunc(maps.Keys(weights), textfmt.Natural) {
 		w := weights[route]
 		list = append(list, fmt.Sprintf("%s: %s for %s.\nTo reset: %s", textfmt.Short(route), weightNote(w), textfmt.Duration(now.Sub(w.Since)),
@@ -62,7 +63,7 @@ func describeWeights(weights map[string]*admin.Weight, now time.Time) (list []st
 }
 
 // printUnregisteredWeights lists the weight overrides of workers that are not currently registered.
-func printUnregisteredWeights(w io.Writer, weights map[string]*admin.Weight) {
+func printUnregisteredWeights(w io.Writer, weights map[string]*api.Weight) {
 	for _, route := range slices.Sorted(maps.Keys(weights)) {
 		fmt.Fprintf(w, "%s is not registered: %s.\n", route, weightNote(weights[route]))
 	}

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
@@ -17,7 +19,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy/route"
-	"go.yaml.in/yaml/v3"
 )
 
 // appliedRule matches the steps of an explanation that describe a matching rule.
@@ -45,7 +46,7 @@ func (o *Options) RulesOf(cfg *config.Config, text []byte) func(Request, netip.A
 		}
 	}
 	return func(r Request, client netip.Addr) []Rule {
-		q := admin.WhyRequest{Method: r.Method, Host: r.Host, Path: r.Target, Headers: o.Headers, Client: client,
+		q := api.WhyRequest{Method: r.Method, Host: r.Host, Path: r.Target, Headers: o.Headers, Client: client,
 			Scheme: o.New.Scheme, Port: port, Certificate: o.TLS != nil && len(o.TLS.Certificates) > 0}
 		rules := []Rule{}
 		q.Disclosure = fsm.OrdinaryValues // the caller has supplied the rules

@@ -35,7 +35,7 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/clientca"
 	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/proxy"
@@ -58,7 +58,7 @@ type Message struct {
 	Prepared     bool            `json:"prepared,omitempty"`
 	Ready        *Ready          `json:"ready,omitempty"`
 	Failure      string          `json:"failure,omitempty"` // instead of Prepared or Ready
-	Serving      *admin.Restart  `json:"serving,omitempty"`
+	Serving      *api.Restart    `json:"serving,omitempty"`
 	State        *State          `json:"state,omitempty"`
 	ReopenLogs   bool            `json:"reopen_logs,omitempty"` // from an old process: it has received SIGUSR1
 	DrainAddress *DrainAddress   `json:"drain_address,omitempty"`
@@ -77,7 +77,7 @@ type Report struct {
 
 // Start describes the predecessor at the time when it has given up the data directory.
 type Start struct {
-	Restart     admin.Restart    `json:"restart"`
+	Restart     api.Restart      `json:"restart"`
 	ReplicaID   string           `json:"replica_id"`
 	Index       uint64           `json:"index"` // of the state with which it routes
 	InFlight    []route.Use      `json:"in_flight"`
@@ -97,8 +97,8 @@ type Ready struct {
 
 // TakeOver passes on what the predecessor has kept until the successor was ready.
 type TakeOver struct {
-	Restart     admin.Restart `json:"restart"`
-	FloatingIPs []netip.Addr  `json:"floating_ips"` // those that are configured on this host
+	Restart     api.Restart  `json:"restart"`
+	FloatingIPs []netip.Addr `json:"floating_ips"` // those that are configured on this host
 
 	OldProcesses []OldProcess `json:"old_processes,omitempty"` // those that were offered, and still run
 }

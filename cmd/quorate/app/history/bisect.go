@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -18,10 +18,10 @@ import (
 
 // Found identifies the log entry or the observation that made a condition true.
 type Found struct {
-	Index uint64       `json:"index"`
-	Time  time.Time    `json:"time"`
-	Event *admin.Event `json:"event"` // null if the condition was true from the start
-	Steps int          `json:"steps"` // number of states evaluated
+	Index uint64     `json:"index"`
+	Time  time.Time  `json:"time"`
+	Event *api.Event `json:"event"` // null if the condition was true from the start
+	Steps int        `json:"steps"` // number of states evaluated
 	// Until is a later index at which the condition was false again, or 0 if none was seen. If it
 	// is set, the condition is not monotonic and may also have been true before Index.
 	Until uint64 `json:"until"`
@@ -241,7 +241,7 @@ func (b *bisection) neverTrue(already *Found, start, end time.Time) error {
 }
 
 // causeAmong returns which of the observations that a replica made at the same instant as e has made the condition true.
-func (b *bisection) causeAmong(e *admin.Event) *admin.Event {
+func (b *bisection) causeAmong(e *api.Event) *api.Event {
 	before := b.observations.At(e.Time.Add(-time.Millisecond))
 	state, _, err := StateAt(b.a, Moment{Time: e.Time})
 	if err != nil {
@@ -249,7 +249,7 @@ func (b *bisection) causeAmong(e *admin.Event) *admin.Event {
 	}
 	counts := newStateCounts(state)
 	for next := range b.observations.Events(e.Time, e.Time) {
-		before[next.Replica] = before[next.Replica].After([]admin.Event{next})
+		before[next.Replica] = before[next.Replica].After([]api.Event{next})
 		counts.observe(before)
 		if ok, _ := b.Condition.evaluate(counts); ok && observation.IsListed(&next) {
 			return &next

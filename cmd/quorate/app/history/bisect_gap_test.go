@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -13,14 +13,14 @@ import (
 
 // After retention or a failing disk, only a checkpoint has the conditions that began earlier.
 func TestBisectFindsAConditionThatBeganUnobserved(t *testing.T) {
-	for name, next := range map[string]admin.Event{
+	for name, next := range map[string]api.Event{
 		"an unrelated observation follows": {Op: observation.Leader, Peer: "lb2"},
 		"its end follows":                  {Op: observation.Back, Route: "w1"},
 	} {
 		p := historytest.New(t)
 		p.Add(1, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/shop"), historytest.Load("w1", 90))
 		dir := p.Close()
-		historytest.Observe(t, dir, "lb1", "20:00:00").See("20:30:00", 1, admin.Event{Op: observation.Lost, Route: "w1"}).See("21:10:00", 1, next)
+		historytest.Observe(t, dir, "lb1", "20:00:00").See("20:30:00", 1, api.Event{Op: observation.Lost, Route: "w1"}).See("21:10:00", 1, next)
 		files, _ := filepath.Glob(filepath.Join(dir, observation.DirName, "*"))
 		err := os.Remove(files[0])
 		if err != nil {

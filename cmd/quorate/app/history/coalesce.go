@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -22,7 +22,7 @@ const sameOutageWindow = 10 * time.Second
 // eventGroup is a set of events that are reported as one, because they differ only in their
 // application or only in their worker.
 type eventGroup struct {
-	last     *admin.Event // the newest event
+	last     *api.Event // the newest event
 	began    time.Time
 	events   int
 	what     string
@@ -48,7 +48,7 @@ type phaseCounter map[string]struct {
 	n    int
 }
 
-func (t phaseCounter) phaseOf(e *admin.Event) int {
+func (t phaseCounter) phaseOf(e *api.Event) int {
 	switch e.Op {
 	case fsm.EventConfig, fsm.EventEnable, fsm.EventDisable, fsm.EventStop, fsm.EventRemove:
 	default:
@@ -67,7 +67,7 @@ func (t phaseCounter) phaseOf(e *admin.Event) int {
 // Tell converts events to human-readable descriptions. Both the input and the result are ordered
 // newest first. It coalesces the events of one worker for many applications, and then the events of
 // many workers for the same applications.
-func Tell(events []admin.Event) []admin.Happening {
+func Tell(events []api.Event) []api.Happening {
 	var each, all grouper
 	t := phaseCounter{}
 	for i := range events {
@@ -96,7 +96,7 @@ func Tell(events []admin.Event) []admin.Happening {
 		key.contexts = strings.Join(d.contexts, ",")
 		all.add(key, d)
 	}
-	list := make([]admin.Happening, 0, len(all.list))
+	list := make([]api.Happening, 0, len(all.list))
 	for _, d := range all.list {
 		list = append(list, d.toHappening())
 	}
@@ -172,7 +172,7 @@ func sortUnique(names []string) []string {
 // maxNames is the number of workers, and of contexts, that a Happening lists.
 const maxNames = 5
 
-func (d *eventGroup) toHappening() admin.Happening {
+func (d *eventGroup) toHappening() api.Happening {
 	d.workers, d.contexts = sortUnique(d.workers), sortUnique(d.contexts)
 	if d.who == "" {
 		switch {
@@ -186,7 +186,7 @@ func (d *eventGroup) toHappening() admin.Happening {
 			d.who = "the workers"
 		}
 	}
-	h := admin.Happening{
+	h := api.Happening{
 		At: MomentOf(d.last).String(), Index: d.last.Index, Time: d.last.Time, Began: d.began, Events: d.events,
 		Op: d.last.Op, Kind: eventKind(d.last), Workers: []string{}, Peer: d.last.Peer, What: d.what, Contexts: []string{}, Detail: d.more, Who: d.who, By: d.by,
 	}
@@ -201,7 +201,7 @@ func (d *eventGroup) toHappening() admin.Happening {
 }
 
 // MomentOf returns the index of an event, or its time if the event is not in the Raft log.
-func MomentOf(e *admin.Event) Moment {
+func MomentOf(e *api.Event) Moment {
 	if e.Position < 0 {
 		return Moment{Time: e.Time}
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/file"
 	"github.com/expr-lang/expr/vm"
-	"github.com/quorate/quorate/admin"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/config"
@@ -104,13 +105,13 @@ type stateCounts struct {
 	rollouts                 []*fsm.Rollout // those that usable reflects
 
 	picture observation.Picture
-	agreed  map[fsm.JVMRoute][]admin.Event // what all replicas in the picture have observed about each worker
+	agreed  map[fsm.JVMRoute][]api.Event // what all replicas in the picture have observed about each worker
 	ignored ignoredChecks
 }
 
 // observe sets what the replicas have observed.
 func (c *stateCounts) observe(p observation.Picture) {
-	agreed := map[fsm.JVMRoute][]admin.Event{}
+	agreed := map[fsm.JVMRoute][]api.Event{}
 	for _, f := range p.Findings() {
 		if r := fsm.JVMRoute(f.Route); f.IsUnanimous() {
 			agreed[r] = append(agreed[r], f.Event)
@@ -130,7 +131,7 @@ func (c *stateCounts) observe(p observation.Picture) {
 }
 
 // isObserved reports whether any replica has observed a matching condition.
-func (c *stateCounts) isObserved(matches func(*admin.Event) bool) bool {
+func (c *stateCounts) isObserved(matches func(*api.Event) bool) bool {
 	for _, conditions := range c.picture {
 		for _, e := range conditions {
 			if matches(&e) {
@@ -244,10 +245,10 @@ func (c *stateCounts) buildEnv() conditionEnv {
 		Context:  c.context,
 		Unavailable: func(path string) bool {
 			id, _ := appid.Resolve(c.state, appid.Parse(path), "")
-			return c.isObserved(func(e *admin.Event) bool { return e.Op == observation.Unavailable && IsAbout(e, id) })
+			return c.isObserved(func(e *api.Event) bool { return e.Op == observation.Unavailable && IsAbout(e, id) })
 		},
 		Problem: func(code string) bool {
-			return c.isObserved(func(e *admin.Event) bool { return observation.ProblemOf(e) == code })
+			return c.isObserved(func(e *api.Event) bool { return observation.ProblemOf(e) == code })
 		},
 		Usable: c.countUsable,
 	}
@@ -266,7 +267,7 @@ func (c *stateCounts) worker(name string) conditionWorker {
 		return conditionWorker{Load: math.NaN()}
 	}
 	w := conditionWorker{Exists: true, Load: float64(n.Load), Hold: n.Hold.Mode.String(), Address: n.Config.URL(),
-		Balancer: n.Config.Balancer, Domain: n.Config.Domain, Unreachable: slices.ContainsFunc(c.agreed[n.Route], func(e admin.Event) bool { return e.Op == observation.Lost })}
+		Balancer: n.Config.Balancer, Domain: n.Config.Domain, Unreachable: slices.ContainsFunc(c.agreed[n.Route], func(e api.Event) bool { return e.Op == observation.Lost })}
 	w.Zone = zones.NewMap(c.state.Settings().Zones).OfWorker(n.Placement())
 	for _, v := range n.VHosts {
 		w.Contexts += len(v.Contexts)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -61,8 +61,8 @@ func TestConditionsEvaluateOnState(t *testing.T) {
 func TestApplicationEnabledAfterItsWorkersStopIsUsable(t *testing.T) {
 	counts := newStateCounts(shopState(t))
 	counts.observe(observation.Picture{"lb1": seeing(
-		admin.Event{Op: observation.Override, Route: "w1", Code: "STOP"},
-		admin.Event{Op: observation.Override, Route: "w1", Context: "/blog", Code: "ENABLE"},
+		api.Event{Op: observation.Override, Route: "w1", Code: "STOP"},
+		api.Event{Op: observation.Override, Route: "w1", Context: "/blog", Code: "ENABLE"},
 	)})
 	const text = `usable("/shop") == 0 && usable("/blog") == 1`
 	if holds, err := mustParseCondition(t, text).evaluate(counts); !holds {
@@ -73,11 +73,11 @@ func TestApplicationEnabledAfterItsWorkersStopIsUsable(t *testing.T) {
 func TestConditionsEvaluateOnObservations(t *testing.T) {
 	counts := newStateCounts(shopState(t))
 	counts.observe(observation.Picture{"lb1": seeing(
-		admin.Event{Op: observation.Override, Route: "w1", Context: "/shop", Code: "STOP"},
-		admin.Event{Op: observation.Override, Route: "w1", Context: "/blog", Code: "ENABLE"},
-		admin.Event{Op: observation.Failing, Route: "w2", Context: "/site", Alias: "a.example"},
-		admin.Event{Op: observation.Unavailable, Context: "/shop"},
-		admin.Event{Op: observation.Problem, Code: "disk_full"},
+		api.Event{Op: observation.Override, Route: "w1", Context: "/shop", Code: "STOP"},
+		api.Event{Op: observation.Override, Route: "w1", Context: "/blog", Code: "ENABLE"},
+		api.Event{Op: observation.Failing, Route: "w2", Context: "/site", Alias: "a.example"},
+		api.Event{Op: observation.Unavailable, Context: "/shop"},
+		api.Event{Op: observation.Problem, Code: "disk_full"},
 	)})
 	for _, text := range []string{
 		`usable("/shop") == 0 && usable("/blog") == 1`,

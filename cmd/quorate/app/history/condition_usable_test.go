@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
@@ -24,7 +24,7 @@ func TestUsableAgreesWithThePastWorkerList(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	check := func(want int, events ...admin.Event) {
+	check := func(want int, events ...api.Event) {
 		t.Helper()
 		p := observation.Picture{"lb1": observation.Conditions{}.After(events)}
 		counts.observe(p)
@@ -33,15 +33,15 @@ func TestUsableAgreesWithThePastWorkerList(t *testing.T) {
 			t.Errorf("got %d and %+v, want %d", got, listed, want)
 		}
 	}
-	onB := func(op string) admin.Event {
-		return admin.Event{Op: op, Route: "b", Context: "/shop", Alias: "localhost"}
+	onB := func(op string) api.Event {
+		return api.Event{Op: op, Route: "b", Context: "/shop", Alias: "localhost"}
 	}
 	apply(commands...)
 	check(2)
-	check(1, admin.Event{Op: observation.Lost, Route: "b"})
+	check(1, api.Event{Op: observation.Lost, Route: "b"})
 	check(2, onB(observation.Outlier))
 	check(1, onB(observation.Ejected))
-	check(2, onB(observation.Failing), admin.Event{Op: observation.Problem, Code: problem.AllChecksFailing, Context: "/shop", Alias: "localhost"})
+	check(2, onB(observation.Failing), api.Event{Op: observation.Problem, Code: problem.AllChecksFailing, Context: "/shop", Alias: "localhost"})
 	check(1, onB(observation.Failing))
 	check(2)
 	canary := fsm.Rollout{Path: "/shop", Balancer: "mycluster", Domain: "b", Plan: fsm.DefaultRolloutPlan()}

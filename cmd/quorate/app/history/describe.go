@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -29,17 +29,17 @@ var observationVerbs = map[string]string{
 }
 
 // Describe returns a phrase and a detail for an event, and its author.
-func Describe(e *admin.Event) (what, detail, author string) {
+func Describe(e *api.Event) (what, detail, author string) {
 	what, detail = describeEvent(e)
 	return what, detail, describeAuthor(e)
 }
 
 // IsByWorker reports whether an event is the result of a worker's message.
-func IsByWorker(e *admin.Event) bool { return authorKind(e) == "worker" }
+func IsByWorker(e *api.Event) bool { return authorKind(e) == "worker" }
 
 // describeEvent returns a phrase and a detail for an event, such as "registered" and
 // "ajp://10.0.1.21:8009".
-func describeEvent(e *admin.Event) (what, more string) {
+func describeEvent(e *api.Event) (what, more string) {
 	what = cmp.Or(verbs[e.Op], observationVerbs[e.Op], fsm.DescribeOp(e.Op))
 	more = cmp.Or(e.Brief, e.Detail)
 	if e.Refused {
@@ -107,7 +107,7 @@ const loadFactorChange = "load factor"
 var operatorChannels = map[string]string{"cli": "command line", "api": "API", "console": "console", "manager": "manager page"}
 
 // authorKind returns the kind of author of an event: operator, worker or quorate.
-func authorKind(e *admin.Event) string {
+func authorKind(e *api.Event) string {
 	way, _, _ := strings.Cut(e.Source, ":")
 	switch {
 	case operatorChannels[way] != "":
@@ -119,7 +119,7 @@ func authorKind(e *admin.Event) string {
 }
 
 // describeAuthor returns the author of an event, such as "ops (command line)".
-func describeAuthor(e *admin.Event) string {
+func describeAuthor(e *api.Event) string {
 	way, name, _ := strings.Cut(e.Source, ":")
 	switch kind := authorKind(e); {
 	case kind == "operator":

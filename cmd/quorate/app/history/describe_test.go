@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 )
 
 // formatHappening formats a Happening as one line.
-func formatHappening(h admin.Happening) string {
+func formatHappening(h api.Happening) string {
 	list := func(names []string, more int) string {
 		if more > 0 {
 			names = append(slices.Clone(names), fmt.Sprintf("+%d", more))
@@ -33,34 +33,34 @@ func formatHappening(h admin.Happening) string {
 func TestTellDescribesEvents(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	for _, x := range []struct {
-		e    admin.Event
+		e    api.Event
 		want string
 	}{
-		{admin.Event{Op: "CONFIG", Route: "app-1", Source: "10.0.1.21", Detail: "ajp://10.0.1.21:8009"}, "app-1 registered: ajp://10.0.1.21:8009 (the worker (10.0.1.21), 1)"},
-		{admin.Event{Op: "CONFIG", Route: "app-1", Source: "fe80::1", Detail: "ajp://[fe80::1]:8009: Domain, ttl"}, "app-1 changed: Domain, ttl (the worker (fe80::1), 1)"},
-		{admin.Event{Op: "STOP", Route: "app-2", Context: "/api", Alias: "localhost", Source: "10.0.1.22", Detail: "localhost"}, "app-2 stopped /api (the worker (10.0.1.22), 1)"},
-		{admin.Event{Op: "DISABLE", Route: "app-2", Source: "10.0.1.22", Detail: "3 contexts"}, "app-2 disabled all applications (the worker (10.0.1.22), 1)"},
-		{admin.Event{Op: "REMOVE", Route: "app-2", Source: "10.0.1.22", Detail: "ajp://10.0.1.22:8009"}, "app-2 left (the worker (10.0.1.22), 1)"},
-		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load 94 -> -1"}, "app-4 went out of service (the worker (10.0.1.24), 1)"},
-		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load -1 -> 94, told to deploy again"}, "app-4 came into service: load factor 94 (the worker (10.0.1.24), 1)"},
-		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "told to deploy again"}, "app-4 was asked to re-register its applications (the worker (10.0.1.24), 1)"},
-		{admin.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load 94 -> 80"}, "app-4 load factor: 94 -> 80 (the worker (10.0.1.24), 1)"},
-		{admin.Event{Op: "CONFIG", Route: "app-5", Source: "10.0.1.24", Refused: true, Brief: "Another for the same worker already exist"}, "app-5 CONFIG refused: Another for the same worker already exist (the worker (10.0.1.24), 1)"},
-		{admin.Event{Op: "HOLD", Route: "app-3", Context: "/api", Alias: "a.example", Source: "manager:ops", Detail: `"update"`}, `app-3 put on hold /api: only a.example: "update" (ops (manager page), 1)`},
-		{admin.Event{Op: "DRAIN", Context: "/api", Source: "console:ops"}, "set to drain /api (ops (console), 1)"},
-		{admin.Event{Op: "EXPIRE", Route: "app-9", Source: "system", Detail: "unreachable for 5m"}, "app-9 removed: unreachable for 5m (quorate, 1)"},
-		{admin.Event{Op: "SETTINGS", Source: "cli:root", Detail: "voters 3 -> 5"}, "shared settings changed: voters 3 -> 5 (root (command line), 1)"},
-		{admin.Event{Op: "BAR", Source: "api:ops", Peer: "lb3", Detail: "5c0e0000-0000"}, "lb3 removed from the cluster: 5c0e0000 (ops (API), 1)"},
-		{admin.Event{Op: "LEADER", Position: -1, Replica: "lb1", Peer: "lb2", Brief: "term 3"}, "lb2 became leader: term 3 (seen by lb1, 1)"},
-		{admin.Event{Op: "LEADER", Position: -1, Replica: "lb1", Brief: "election in progress or quorum lost"}, "no leader: election in progress or quorum lost (seen by lb1, 1)"},
-		{admin.Event{Op: "TRANSFER", Position: -1, Replica: "lb1", Peer: "lb2", Source: "console:ops", Detail: `"new disk"`}, `lb2 received leadership: "new disk" (ops (console), 1)`},
-		{admin.Event{Op: "START", Position: -1, Replica: "lb1", Brief: "version 1.0.0"}, "lb1 started: version 1.0.0 (seen by lb1, 1)"},
-		{admin.Event{Op: "MEMBER", Position: -1, Replica: "lb1", Peer: "lb4", Detail: "joined"}, "lb4 joined (seen by lb1, 1)"},
-		{admin.Event{Op: "LOST", Position: -1, Replica: "lb1", Route: "app-4", Detail: "timeout"}, "app-4 became unreachable: timeout (seen by lb1, 1)"},
-		{admin.Event{Op: "NEWER", Route: "app-4", Source: "system"}, "app-4 newer (quorate, 1)"},
+		{api.Event{Op: "CONFIG", Route: "app-1", Source: "10.0.1.21", Detail: "ajp://10.0.1.21:8009"}, "app-1 registered: ajp://10.0.1.21:8009 (the worker (10.0.1.21), 1)"},
+		{api.Event{Op: "CONFIG", Route: "app-1", Source: "fe80::1", Detail: "ajp://[fe80::1]:8009: Domain, ttl"}, "app-1 changed: Domain, ttl (the worker (fe80::1), 1)"},
+		{api.Event{Op: "STOP", Route: "app-2", Context: "/api", Alias: "localhost", Source: "10.0.1.22", Detail: "localhost"}, "app-2 stopped /api (the worker (10.0.1.22), 1)"},
+		{api.Event{Op: "DISABLE", Route: "app-2", Source: "10.0.1.22", Detail: "3 contexts"}, "app-2 disabled all applications (the worker (10.0.1.22), 1)"},
+		{api.Event{Op: "REMOVE", Route: "app-2", Source: "10.0.1.22", Detail: "ajp://10.0.1.22:8009"}, "app-2 left (the worker (10.0.1.22), 1)"},
+		{api.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load 94 -> -1"}, "app-4 went out of service (the worker (10.0.1.24), 1)"},
+		{api.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load -1 -> 94, told to deploy again"}, "app-4 came into service: load factor 94 (the worker (10.0.1.24), 1)"},
+		{api.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "told to deploy again"}, "app-4 was asked to re-register its applications (the worker (10.0.1.24), 1)"},
+		{api.Event{Op: "STATUS", Route: "app-4", Source: "10.0.1.24", Detail: "load 94 -> 80"}, "app-4 load factor: 94 -> 80 (the worker (10.0.1.24), 1)"},
+		{api.Event{Op: "CONFIG", Route: "app-5", Source: "10.0.1.24", Refused: true, Brief: "Another for the same worker already exist"}, "app-5 CONFIG refused: Another for the same worker already exist (the worker (10.0.1.24), 1)"},
+		{api.Event{Op: "HOLD", Route: "app-3", Context: "/api", Alias: "a.example", Source: "manager:ops", Detail: `"update"`}, `app-3 put on hold /api: only a.example: "update" (ops (manager page), 1)`},
+		{api.Event{Op: "DRAIN", Context: "/api", Source: "console:ops"}, "set to drain /api (ops (console), 1)"},
+		{api.Event{Op: "EXPIRE", Route: "app-9", Source: "system", Detail: "unreachable for 5m"}, "app-9 removed: unreachable for 5m (quorate, 1)"},
+		{api.Event{Op: "SETTINGS", Source: "cli:root", Detail: "voters 3 -> 5"}, "shared settings changed: voters 3 -> 5 (root (command line), 1)"},
+		{api.Event{Op: "BAR", Source: "api:ops", Peer: "lb3", Detail: "5c0e0000-0000"}, "lb3 removed from the cluster: 5c0e0000 (ops (API), 1)"},
+		{api.Event{Op: "LEADER", Position: -1, Replica: "lb1", Peer: "lb2", Brief: "term 3"}, "lb2 became leader: term 3 (seen by lb1, 1)"},
+		{api.Event{Op: "LEADER", Position: -1, Replica: "lb1", Brief: "election in progress or quorum lost"}, "no leader: election in progress or quorum lost (seen by lb1, 1)"},
+		{api.Event{Op: "TRANSFER", Position: -1, Replica: "lb1", Peer: "lb2", Source: "console:ops", Detail: `"new disk"`}, `lb2 received leadership: "new disk" (ops (console), 1)`},
+		{api.Event{Op: "START", Position: -1, Replica: "lb1", Brief: "version 1.0.0"}, "lb1 started: version 1.0.0 (seen by lb1, 1)"},
+		{api.Event{Op: "MEMBER", Position: -1, Replica: "lb1", Peer: "lb4", Detail: "joined"}, "lb4 joined (seen by lb1, 1)"},
+		{api.Event{Op: "LOST", Position: -1, Replica: "lb1", Route: "app-4", Detail: "timeout"}, "app-4 became unreachable: timeout (seen by lb1, 1)"},
+		{api.Event{Op: "NEWER", Route: "app-4", Source: "system"}, "app-4 newer (quorate, 1)"},
 	} {
 		x.e.Time = clock
-		got := Tell([]admin.Event{x.e})
+		got := Tell([]api.Event{x.e})
 		if len(got) != 1 || formatHappening(got[0]) != x.want {
 			t.Errorf("%s %s: %s, want %s", x.e.Op, x.e.Detail, formatHappening(got[0]), x.want)
 		}
@@ -72,11 +72,11 @@ func TestTellDescribesEvents(t *testing.T) {
 func TestTellCoalescesRelatedEvents(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	index := uint64(0)
-	var events []admin.Event
+	var events []api.Event
 	happens := func(after time.Duration, source, op, route, context, detail string) {
 		clock = clock.Add(after)
 		index++
-		events = append([]admin.Event{{Index: index, Time: clock, Source: source, Op: op, Route: route, Context: context, Detail: detail}}, events...)
+		events = append([]api.Event{{Index: index, Time: clock, Source: source, Op: op, Route: route, Context: context, Detail: detail}}, events...)
 	}
 	for w := range 8 {
 		name, address := fmt.Sprintf("app-%d", w+1), fmt.Sprintf("10.0.1.%d", w+1)
@@ -94,7 +94,7 @@ func TestTellCoalescesRelatedEvents(t *testing.T) {
 	happens(time.Second, "cli:ops", "DRAIN", "app-2", "", `"update"`)
 	happens(time.Second, "cli:ops", "DRAIN", "app-3", "", `"other"`)
 	happens(time.Second, "", "LOST", "app-4", "", "timeout")
-	events = append([]admin.Event{{Index: index, Time: clock, Op: "LOST", Peer: "lb2", Detail: "timeout"}}, events...)
+	events = append([]api.Event{{Index: index, Time: clock, Op: "LOST", Peer: "lb2", Detail: "timeout"}}, events...)
 
 	var got []string
 	for _, h := range Tell(events) {
@@ -120,12 +120,12 @@ func TestTellCoalescesRelatedEvents(t *testing.T) {
 // A worker's events before and after a restart are not grouped, however close together they are.
 func TestTellSeparatesRestarts(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
-	var events []admin.Event
+	var events []api.Event
 	for i, what := range strings.Fields("app-2:ENABLE:/api app-2:ENABLE:/shop app-2:STOP:/api app-2:REMOVE:/api app-2:STOP:/shop app-2:REMOVE:/shop app-2:REMOVE: " +
 		"app-2:CONFIG: app-2:ENABLE:/shop app-2:ENABLE:/api app-1:STOP:/api app-2:STOP:/api app-1:ENABLE:/api app-2:ENABLE:/api") {
 		part := strings.Split(what, ":")
-		e := admin.Event{Index: uint64(i), Time: clock.Add(time.Duration(i) * time.Second), Source: "10.0.0.9", Op: part[1], Route: part[0], Context: part[2]}
-		events = append([]admin.Event{e}, events...)
+		e := api.Event{Index: uint64(i), Time: clock.Add(time.Duration(i) * time.Second), Source: "10.0.0.9", Op: part[1], Route: part[0], Context: part[2]}
+		events = append([]api.Event{e}, events...)
 	}
 	var got []string
 	for _, h := range Tell(events) {
@@ -150,13 +150,13 @@ func TestTellSeparatesRestarts(t *testing.T) {
 // the first outage are not included in that line.
 func TestTellSeparatesOutages(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
-	var events []admin.Event
+	var events []api.Event
 	for _, x := range []struct {
 		at        int
 		op, route string
 	}{{0, "LOST", "app-1"}, {1, "LOST", "app-2"}, {1, "LOST", "app-3"}, {5, "BACK", "app-1"}, {5, "BACK", "app-2"}, {6, "BACK", "app-3"}, {20, "LOST", "app-1"}} {
-		e := admin.Event{Position: -1, Time: clock.Add(time.Duration(x.at) * time.Second), Replica: "lb1", Op: x.op, Route: x.route}
-		events = append([]admin.Event{e}, events...)
+		e := api.Event{Position: -1, Time: clock.Add(time.Duration(x.at) * time.Second), Replica: "lb1", Op: x.op, Route: x.route}
+		events = append([]api.Event{e}, events...)
 	}
 	var got []string
 	for _, h := range Tell(events) {
@@ -172,13 +172,13 @@ func TestWantedFiltersEvents(t *testing.T) {
 	p := historytest.New(t)
 	p.Add(2, "20:00:00", historytest.Config("app-1", "", "ajp://10.0.1.21:8009"), historytest.Enable("app-1", "/shop"))
 	p.Add(3, "20:00:01", historytest.Config("app-2", "", "ajp://10.0.1.22:8009"), historytest.Enable("app-2", "/api"))
-	events := []admin.Event{
+	events := []api.Event{
 		{Op: "DRAIN", Route: "app-1", Source: "cli:ops"}, {Op: "STOP", Route: "app-1", Context: "/shop", Source: "10.0.1.21"},
 		{Op: "EXPIRE", Route: "app-2", Source: "system"}, {Op: "HOLD", Context: "/api", Source: "cli:ops"},
 		{Op: "STOP", Route: "app-3", Context: "/api", Source: "10.0.1.23"}, {Op: "REMOVE", Route: "app-3", Source: "10.0.1.23"},
 		{Op: "LOST", Peer: "lb2", Position: -1},
 	}
-	for q, want := range map[admin.HistoryQuery]string{
+	for q, want := range map[api.HistoryQuery]string{
 		{}:                              "DRAIN STOP EXPIRE HOLD STOP REMOVE LOST",
 		{About: "app-1"}:                "DRAIN STOP",
 		{About: "/shop"}:                "DRAIN STOP",
@@ -223,7 +223,7 @@ func TestMadeByFindsTheCause(t *testing.T) {
 		c.Origin, c.Source, c.Op = fsm.FromOperator, "cli:ops", op
 		return c
 	}
-	var events []admin.Event
+	var events []api.Event
 	for i, c := range []fsm.Command{
 		{Origin: fsm.FromWorker, Source: "10.0.1.21", Op: fsm.OpStop, Route: "app-1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/api"}},
 		historytest.Load("app-1", 80),
@@ -268,7 +268,7 @@ func wantEqual[T any](t *testing.T, what string, got, want T) {
 }
 
 func TestProblemWithoutASubjectIsOneOfTheCluster(t *testing.T) {
-	for e, want := range map[admin.Event]string{
+	for e, want := range map[api.Event]string{
 		{}:              "the cluster has the problem disk_full",
 		{Route: "w1"}:   "has the problem disk_full",
 		{Peer: "lb2"}:   "has the problem disk_full",

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -46,7 +46,7 @@ func (c *Change) IsLoad() bool { return c.load }
 
 // MadeBy reports whether e could have caused the change. If several events match, the latest one is
 // the cause.
-func (c *Change) MadeBy(e *admin.Event) bool {
+func (c *Change) MadeBy(e *api.Event) bool {
 	matchesWorker := e.Route == c.Route || c.anyWorker
 	matchesContext := e.Context == c.Context || e.Context == ""
 	matchesAddress := c.address == "" || strings.HasPrefix(e.Detail, c.address+" ")

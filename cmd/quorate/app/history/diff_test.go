@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/statetest"
@@ -56,7 +56,7 @@ func TestChangedSettingIsMadeOnlyByAnEventThatNamesIt(t *testing.T) {
 		"use_alias auto -> true, no_context_status 404 -> 410": true,
 		`rules 0 -> 1 ("no_context_status is next")`:           false,
 	} {
-		wantEqual(t, detail, change.MadeBy(&admin.Event{Op: fsm.EventSettings, Detail: detail}), want)
+		wantEqual(t, detail, change.MadeBy(&api.Event{Op: fsm.EventSettings, Detail: detail}), want)
 	}
 }
 
@@ -71,7 +71,7 @@ func describeFirst(changes []Change) string {
 func TestCauseHasTheAddressOrHostOfTheChange(t *testing.T) {
 	moved := Change{ops: []string{fsm.EventAssign}, address: "192.0.2.1"}
 	forgotten := Change{ops: []string{fsm.EventForgetHost}, host: "a.example"}
-	for e, want := range map[admin.Event]bool{
+	for e, want := range map[api.Event]bool{
 		{Op: fsm.EventAssign, Detail: "192.0.2.1 to lb2"}:  true,
 		{Op: fsm.EventAssign, Detail: "192.0.2.10 to lb2"}: false,
 		{Op: fsm.EventForgetHost, Alias: "a.example"}:      true,
@@ -90,7 +90,7 @@ func TestDeclaringASiteIsNoDeployment(t *testing.T) {
 	var details []string
 	for _, c := range Changes(before, statetest.MustApply(t, before, fsm.Command{Op: fsm.OpSettings, Settings: &settings}))[1:] {
 		details = append(details, c.Detail)
-		wantEqual(t, "caused by the settings", c.MadeBy(&admin.Event{Op: fsm.EventSettings}), true)
+		wantEqual(t, "caused by the settings", c.MadeBy(&api.Event{Op: fsm.EventSettings}), true)
 	}
 	wantEqual(t, "changes", strings.Join(details, "; "), "no longer routed as localhost/shop; now routed as shop.example/shop")
 }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -19,15 +19,15 @@ const Gap = "GAP"
 //
 // The "last" argument is the index of the previous entry that the caller has shown, or 0 if there
 // is none. If entries between that one and r are missing, the list starts with a Gap event.
-func Events(r *archive.Record, last uint64) []admin.Event {
-	entry := admin.Event{Index: r.Index, Term: r.Term, Time: time.UnixMilli(r.Entry.Time).UTC(), Hash: r.Hash.String()}
-	var list []admin.Event
+func Events(r *archive.Record, last uint64) []api.Event {
+	entry := api.Event{Index: r.Index, Term: r.Term, Time: time.UnixMilli(r.Entry.Time).UTC(), Hash: r.Hash.String()}
+	var list []api.Event
 	if last != 0 && r.Previous > last {
-		list = append(list, admin.Event{Index: r.Previous, Term: r.Term, Time: entry.Time, Op: Gap,
+		list = append(list, api.Event{Index: r.Previous, Term: r.Term, Time: entry.Time, Op: Gap,
 			Detail: fmt.Sprintf("entries %d to %d are missing", last+1, r.Previous)})
 	}
 	position := 0
-	add := func(e admin.Event, v fsm.Event) {
+	add := func(e api.Event, v fsm.Event) {
 		e.Op = v.Op
 		e.Route = string(v.Route)
 		e.Context = string(v.Context)

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
 func TestEventsTakeTheirAuthorAndReasonFromTheCommand(t *testing.T) {
-	for _, want := range []admin.Event{
+	for _, want := range []api.Event{
 		{Op: fsm.EventPurge, Source: "system", Detail: "detail"},
 		{Op: fsm.EventClock, Source: "system", Detail: "detail"},
 		{Op: fsm.EventBar, Replica: "lb1", Source: "cli:ops", Reason: "lb2", Peer: "lb2", Detail: "detail"},
@@ -26,7 +26,7 @@ func TestEventsTakeTheirAuthorAndReasonFromTheCommand(t *testing.T) {
 			Results: []fsm.Result{{Events: []fsm.Event{{Op: want.Op, Detail: "detail"}}}},
 		}
 		want.Time, want.Hash = time.Unix(1, 0).UTC(), r.Hash.String()
-		wantEqual(t, want.Op, Events(&r, 0), []admin.Event{want})
+		wantEqual(t, want.Op, Events(&r, 0), []api.Event{want})
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
@@ -28,7 +28,7 @@ type Wanted struct {
 }
 
 // WantedBy returns the filter for a query. The leading slash of a context path is optional.
-func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
+func WantedBy(q api.HistoryQuery, s *fsm.State) Wanted {
 	w := Wanted{About: strings.TrimSpace(q.About), By: q.By}
 	if w.About == "" || w.isApplication(s) || s.Node(fsm.JVMRoute(w.About)) != nil {
 		return w
@@ -43,14 +43,14 @@ func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
 // Of returns the events that match the filter. A filter for an application also matches events
 // about an entire worker, if state s or one of the events shows that the worker has that
 // application.
-func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
+func (w Wanted) Of(events []api.Event, s *fsm.State) []api.Event {
 	if w == (Wanted{}) {
 		return events
 	}
-	about := func(e *admin.Event) bool { return e.Route == w.About || e.Peer == w.About }
+	about := func(e *api.Event) bool { return e.Route == w.About || e.Peer == w.About }
 	switch {
 	case w.About == "":
-		about = func(*admin.Event) bool { return true }
+		about = func(*api.Event) bool { return true }
 	case w.isApplication(s):
 		id, balancerOfSite := appid.Resolve(s, appid.Parse(w.About), "")
 		has := map[string]bool{}
@@ -66,7 +66,7 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 				has[e.Route] = true
 			}
 		}
-		about = func(e *admin.Event) bool {
+		about = func(e *api.Event) bool {
 			if e.Route == "" {
 				return IsAbout(e, id)
 			}
@@ -76,7 +76,7 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 			return has[e.Route] && (e.Context == "" || e.Context == string(id.Path))
 		}
 	}
-	var list []admin.Event
+	var list []api.Event
 	for i := range events {
 		if e := &events[i]; about(e) && (w.By == "" || authorKind(e) == w.By) {
 			list = append(list, *e)
@@ -101,7 +101,7 @@ func (w Wanted) hasHost(s *fsm.State) bool {
 
 // IsAbout reports whether an event can concern the selected application. An event has at most one alias,
 // so one without a site's name counts for every site.
-func IsAbout(e *admin.Event, id appid.ID) bool {
+func IsAbout(e *api.Event, id appid.ID) bool {
 	return e.Context == string(id.Path) && (!appid.IsSiteName(e.Alias) || id.Selects([]string{e.Alias}, id.Path))
 }
 

@@ -3,7 +3,7 @@ package history
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -12,7 +12,7 @@ import (
 
 func TestFilterForASiteMatchesItsWorkersAndEvents(t *testing.T) {
 	s := shopState(t)
-	for e, want := range map[admin.Event]bool{
+	for e, want := range map[api.Event]bool{
 		{Route: "w1"}:                                       false,
 		{Route: "w2"}:                                       true,
 		{Route: "w2", Context: "/site"}:                     true,
@@ -23,7 +23,7 @@ func TestFilterForASiteMatchesItsWorkersAndEvents(t *testing.T) {
 		{Context: "/site", Alias: "b.example"}:              false,
 		{Context: "/site", Alias: "localhost"}:              true,
 	} {
-		matches := Wanted{About: "a.example/site"}.Of([]admin.Event{e}, s)
+		matches := Wanted{About: "a.example/site"}.Of([]api.Event{e}, s)
 		wantEqual(t, e.Route+" "+e.Alias+e.Context, len(matches) == 1, want)
 	}
 }
@@ -35,15 +35,15 @@ func TestFilterForADeclaredSiteOmitsTheWorkersOfOtherBalancers(t *testing.T) {
 	member.Config.Balancer = "shop"
 	s := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings},
 		member, historytest.Config("stray", "", "http://10.0.0.2:80"))
-	events := []admin.Event{{Route: "member", Alias: "a.example", Context: "/"}, {Route: "stray", Alias: "a.example", Context: "/"}}
+	events := []api.Event{{Route: "member", Alias: "a.example", Context: "/"}, {Route: "stray", Alias: "a.example", Context: "/"}}
 	wantEqual(t, "events", Wanted{About: "a.example/"}.Of(events, s), events[:1])
 }
 
 func TestFilterWithASlashCanBeAPathOrAWorker(t *testing.T) {
 	s := statetest.MustApply(t, statetest.Newest(t), historytest.Config("dc/w1", "", "http://10.0.0.1:80"), historytest.Enable("dc/w1", "/api/v1"))
-	events := []admin.Event{{Route: "dc/w1"}}
+	events := []api.Event{{Route: "dc/w1"}}
 	for _, about := range []string{"api/v1", "dc/w1"} {
-		wantEqual(t, about, WantedBy(admin.HistoryQuery{About: about}, s).Of(events, s), events)
+		wantEqual(t, about, WantedBy(api.HistoryQuery{About: about}, s).Of(events, s), events)
 	}
 }
 

@@ -4,14 +4,14 @@ import (
 	"iter"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
 // An Item is an observation, or else a log entry.
 type Item struct {
 	Record      archive.Record
-	Observation *admin.Event
+	Observation *api.Event
 }
 
 // Time returns when the item was recorded.
@@ -23,7 +23,7 @@ func (i *Item) Time() time.Time {
 }
 
 // Merge yields log entries and observations in order of time. It passes on the errors of the entries.
-func Merge(entries iter.Seq2[archive.Record, error], observations iter.Seq[admin.Event]) iter.Seq2[Item, error] {
+func Merge(entries iter.Seq2[archive.Record, error], observations iter.Seq[api.Event]) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		next, stop := iter.Pull(observations)
 		defer stop()

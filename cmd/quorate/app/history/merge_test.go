@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -22,7 +22,7 @@ func TestObservationOfASlowClockFollowsTheAppliedEntry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	observations := []admin.Event{
+	observations := []api.Event{
 		{Op: "LOST", Index: 1, Time: historytest.At("20:00:08")},
 		{Op: "BACK", Index: 2, Time: historytest.At("20:00:09")},
 		{Op: "LEADER", Index: 2, Time: historytest.At("20:00:21")},
@@ -50,7 +50,7 @@ func TestMergePassesOnErrorsAndStopsAnywhere(t *testing.T) {
 			yield(record, nil)
 		}
 	}
-	observations := []admin.Event{{Index: 1}, {Index: 2}, {Index: 3}}
+	observations := []api.Event{{Index: 1}, {Index: 2}, {Index: 3}}
 	type result struct {
 		isObservation bool
 		err           error

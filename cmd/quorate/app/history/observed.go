@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
@@ -39,13 +39,13 @@ func markObserved(t *route.Table, p observation.Picture) string {
 		replicas := strings.Join(f.SeenBy, ", ")
 		if f.IsUnanimous() {
 			why := describeLoss(&f)
-			awaited := p.Find(admin.Event{Op: observation.Awaited, Route: n.Route})
+			awaited := p.Find(api.Event{Op: observation.Awaited, Route: n.Route})
 			if awaited.IsUnanimous() {
 				why += "; it was not known to have sent STATUS since it refused a connection"
 			}
 			n.Doubt(why, awaited.IsUnanimous())
 		}
-		if slow := p.Find(admin.Event{Op: observation.Slow, Route: n.Route}); len(slow.SeenBy) > 0 {
+		if slow := p.Find(api.Event{Op: observation.Slow, Route: n.Route}); len(slow.SeenBy) > 0 {
 			n.SetSlow(true)
 		}
 		if !f.IsKnown() {
@@ -175,7 +175,7 @@ func markGrace(t *route.Table, p observation.Picture) {
 
 // Workers lists the workers in the format of GET /api/v1/workers, with what each replica observed. Counters are
 // omitted, because they are not recorded.
-func (p *Past) Workers() admin.Workers {
+func (p *Past) Workers() api.Workers {
 	list := stateview.WorkersOf(p.Table, p.Index, p.Instant)
 	for i := range list.Workers {
 		w := &list.Workers[i]

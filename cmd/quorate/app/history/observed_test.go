@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -24,18 +24,18 @@ func shopState(t *testing.T) *fsm.State {
 		historytest.Load("w2", 50))
 }
 
-func seeing(events ...admin.Event) observation.Conditions {
+func seeing(events ...api.Event) observation.Conditions {
 	return observation.Conditions{}.After(events)
 }
 
 func TestPastStatesWhatTheReplicasObserved(t *testing.T) {
 	const allReached = "lb1, lb2 could reach all workers at that time"
-	lost := seeing(admin.Event{Op: observation.Lost, Route: "w1"})
-	awaited := seeing(admin.Event{Op: observation.Lost, Route: "w1"}, admin.Event{Op: observation.Awaited, Route: "w1"})
-	flapping := seeing(admin.Event{Op: observation.Lost, Route: "w1", Flapping: true})
-	unchecked := seeing(admin.Event{Op: observation.Unchecked, Route: "w1"})
-	failing := seeing(admin.Event{Op: observation.Failing, Route: "w1", Context: "/shop", Alias: "localhost"})
-	stopped := seeing(admin.Event{Op: observation.Override, Route: "w1", Context: "/shop", Code: "STOP"})
+	lost := seeing(api.Event{Op: observation.Lost, Route: "w1"})
+	awaited := seeing(api.Event{Op: observation.Lost, Route: "w1"}, api.Event{Op: observation.Awaited, Route: "w1"})
+	flapping := seeing(api.Event{Op: observation.Lost, Route: "w1", Flapping: true})
+	unchecked := seeing(api.Event{Op: observation.Unchecked, Route: "w1"})
+	failing := seeing(api.Event{Op: observation.Failing, Route: "w1", Context: "/shop", Alias: "localhost"})
+	stopped := seeing(api.Event{Op: observation.Override, Route: "w1", Context: "/shop", Code: "STOP"})
 	s := shopState(t)
 	wantEqual(t, "without observers", NewPast(s, 1, time.Unix(1, 0), nil).Reached, NotKnown)
 	for _, c := range []struct {
@@ -48,16 +48,16 @@ func TestPastStatesWhatTheReplicasObserved(t *testing.T) {
 		{lost, nil, "lb1 could not reach w1 at that time", "suspect", "lb1 could not reach it"},
 		{flapping, lost, "lb1, lb2 could not reach w1 steadily at that time", "suspect", "lb1, lb2 could reach it only intermittently"},
 		{unchecked, unchecked, "it is unknown whether w1 could be reached", "unknown", "if it is reachable, it is up"},
-		{seeing(admin.Event{Op: observation.Slow, Route: "w1"}), nil, allReached, "slow", "responds slowly"},
+		{seeing(api.Event{Op: observation.Slow, Route: "w1"}), nil, allReached, "slow", "responds slowly"},
 		{failing, nil, allReached + "; unhealthy: /shop on w1 (seen by lb1, but not by lb2)", "up", ""},
 		{failing, failing, allReached + "; unhealthy: /shop on w1", "up", ""},
 		{stopped, stopped, allReached + "; applied without a quorum: STOP w1 /shop (seen by lb1, lb2)", "up", ""},
 	} {
 		past := NewPast(s, 1, time.Unix(1, 0), observation.Picture{"lb1": c.lb1, "lb2": c.lb2})
 		wantEqual(t, c.reached, past.Workers().Workers[0].ShownStatus(), c.status)
-		steps := past.Explain(admin.WhyRequest{Host: "localhost", Path: "/blog/"}, &proxy.Config{}).Steps
+		steps := past.Explain(api.WhyRequest{Host: "localhost", Path: "/blog/"}, &proxy.Config{}).Steps
 		worker, reach := steps[len(steps)-3], steps[len(steps)-2]
-		wantEqual(t, "step", reach, admin.Step{Step: "reach", Detail: c.reached})
+		wantEqual(t, "step", reach, api.Step{Step: "reach", Detail: c.reached})
 		if want := "w1 " + c.status + ": " + c.why; !strings.HasPrefix(worker.Detail, want) {
 			t.Errorf("got %q, want %q", worker.Detail, want)
 		}
@@ -66,7 +66,7 @@ func TestPastStatesWhatTheReplicasObserved(t *testing.T) {
 
 func TestDisputedWorkerIsSuspectOnlyWhileItServes(t *testing.T) {
 	const disputed = "lb1 could not reach it: refused; lb2 could"
-	lost := seeing(admin.Event{Op: observation.Lost, Route: "w1", Detail: "refused"})
+	lost := seeing(api.Event{Op: observation.Lost, Route: "w1", Detail: "refused"})
 	for name, c := range map[string]struct {
 		load int
 		lb2  observation.Conditions
@@ -74,7 +74,7 @@ func TestDisputedWorkerIsSuspectOnlyWhileItServes(t *testing.T) {
 	}{
 		"up":      {50, nil, "suspect"},
 		"standby": {0, nil, "suspect"},
-		"slow":    {50, seeing(admin.Event{Op: observation.Slow, Route: "w1"}), "suspect"},
+		"slow":    {50, seeing(api.Event{Op: observation.Slow, Route: "w1"}), "suspect"},
 		"down":    {-1, nil, "down"},
 	} {
 		s := statetest.MustApply(t, shopState(t), historytest.Load("w1", c.load))
@@ -83,14 +83,14 @@ func TestDisputedWorkerIsSuspectOnlyWhileItServes(t *testing.T) {
 		wantEqual(t, name, w.Status, c.want)
 		wantEqual(t, w.Why, w.Why == disputed, c.want == "suspect")
 		wantEqual(t, name, w.Reachable, map[string]bool{"lb1": false, "lb2": true})
-		steps := past.Explain(admin.WhyRequest{Host: "localhost", Path: "/blog/"}, &proxy.Config{}).Steps
+		steps := past.Explain(api.WhyRequest{Host: "localhost", Path: "/blog/"}, &proxy.Config{}).Steps
 		wantEqual(t, name+" in why", steps[len(steps)-3].Status, c.want)
 	}
 }
 
 func TestPastAppliesOnlyAgreedAndUnambiguousOverrides(t *testing.T) {
 	override := func(code, worker, path string) observation.Conditions {
-		return seeing(admin.Event{Op: observation.Override, Code: code, Route: worker, Context: path})
+		return seeing(api.Event{Op: observation.Override, Code: code, Route: worker, Context: path})
 	}
 	s := shopState(t)
 	for name, c := range map[string]struct {

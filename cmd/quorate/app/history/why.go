@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/overload"
@@ -21,18 +21,18 @@ import (
 
 // Explain is like the function Explain. It gives each worker the status that it has in p.Workers.
 // A table cannot route a state below fsm.MinSchema, so it explains a raised copy of such a state, and says so.
-func (p *Past) Explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
+func (p *Past) Explain(q api.WhyRequest, settings *proxy.Config) api.Why {
 	if p.Table.State().Schema() >= fsm.MinSchema {
 		return p.explain(q, settings)
 	}
 	raised, _ := fsm.Preview(p.State, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.MinSchema})
 	why := NewPast(raised, p.Index, p.Instant, p.Picture).explain(q, settings)
 	note := fmt.Sprintf("routed as log schema %[2]d, not %[1]d; the real routing may have differed", p.State.Schema(), fsm.MinSchema)
-	why.Steps = slices.Insert(why.Steps, 0, admin.Step{Step: "upgrade", Detail: note})
+	why.Steps = slices.Insert(why.Steps, 0, api.Step{Step: "upgrade", Detail: note})
 	return why
 }
 
-func (p *Past) explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
+func (p *Past) explain(q api.WhyRequest, settings *proxy.Config) api.Why {
 	why := Explain(p.Table, p.Index, p.Instant, q, settings, func(c *route.Candidate) {
 		switch f := p.Picture.Reachability(fsm.JVMRoute(c.Route)); {
 		case c.Status == route.StatusSuspect:
@@ -43,12 +43,12 @@ func (p *Past) explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
 	})
 	for i, s := range why.Steps {
 		f := p.Picture.Reachability(fsm.JVMRoute(s.Worker))
-		if w := (admin.Worker{Status: s.Status, Unobserved: !f.IsKnown()}); s.Step == "worker" && w.ShownStatus() != s.Status {
+		if w := (api.Worker{Status: s.Status, Unobserved: !f.IsKnown()}); s.Step == "worker" && w.ShownStatus() != s.Status {
 			why.Steps[i].Detail = fmt.Sprintf("%s %s: if it is reachable, it is %s", s.Worker, w.ShownStatus(), s.Status)
 		}
 	}
 	if last := len(why.Steps) - 1; why.Steps[last-1].Step == "worker" {
-		why.Steps = slices.Insert(why.Steps, last, admin.Step{Step: "reach", Detail: p.Reached})
+		why.Steps = slices.Insert(why.Steps, last, api.Step{Step: "reach", Detail: p.Reached})
 	}
 	return why
 }
@@ -57,9 +57,9 @@ func (p *Past) explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
 // The "index" argument is the log index of the table's state, and "now" is the time at which the
 // request is evaluated. The "correct" callback is called for each candidate worker and can update
 // its status with what other replicas report.
-func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) admin.Why {
-	why := admin.Why{Index: index, At: TimeOf(t.State())}
-	why.Steps = []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
+func Explain(t *route.Table, index uint64, now time.Time, q api.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) api.Why {
+	why := api.Why{Index: index, At: TimeOf(t.State())}
+	why.Steps = []api.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
 	if q.IsConnection() {
 		explainConnection(&why, t, now, &q, settings, correct)
 		return why
@@ -69,11 +69,11 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	facts.Client = clientOf(&q)
 	in := settings.Inspect(t, facts, q.Host, target, headers)
 	for _, r := range in.Restrictions {
-		why.Steps = append(why.Steps, admin.Step{Step: "setting", Setting: r.Setting, Detail: r.String()})
+		why.Steps = append(why.Steps, api.Step{Step: "setting", Setting: r.Setting, Detail: r.String()})
 	}
 	if in.Status != 0 {
 		why.Status = &in.Status
-		why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", in.Status, in.Reason)})
+		why.Steps = append(why.Steps, api.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", in.Status, in.Reason)})
 		return why
 	}
 	facts = in.Headers.(interface{ Facts() route.Request }).Facts() // a trusted proxy can report another client
@@ -81,23 +81,23 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	facts.Now = now.UnixNano()
 	x := route.Explain(t, &facts)
 	for _, s := range x.Steps {
-		why.Steps = append(why.Steps, admin.Step{Step: s.Step, Detail: s.Detail})
+		why.Steps = append(why.Steps, api.Step{Step: s.Step, Detail: s.Detail})
 	}
 	if f := in.Files; f != nil {
 		afterRules := len(why.Steps)
 		for why.Steps[afterRules-1].Step != "rule" && afterRules > 1 {
 			afterRules--
 		}
-		why.Steps = slices.Insert(why.Steps, afterRules, admin.Step{Step: "file", Detail: f.Detail})
+		why.Steps = slices.Insert(why.Steps, afterRules, api.Step{Step: "file", Detail: f.Detail})
 		if f.Status != 0 {
 			why.Status = &f.Status
-			lastStep := admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", f.Status, f.Outcome)}
+			lastStep := api.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", f.Status, f.Outcome)}
 			why.Steps = append(why.Steps[:afterRules+1], lastStep)
 			return why
 		}
 	}
 	if c := x.Decision.Context; c != nil && c.Application().Concurrency.IsLimited() {
-		why.Steps = append(why.Steps, admin.Step{Step: "limit", Why: overload.NameOf(c.Application()), Detail: overload.Describe(&c.Application().Concurrency, x.Decision.HasSession())})
+		why.Steps = append(why.Steps, api.Step{Step: "limit", Why: overload.NameOf(c.Application()), Detail: overload.Describe(&c.Application().Concurrency, x.Decision.HasSession())})
 	}
 	wait := in.ExplainWait(t, facts, &x.Decision)
 	if wait.Refusal != "" {
@@ -107,7 +107,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	addDecision(&why, &x, now, correct)
 	answer := x.Outcome
 	if wait.Detail != "" {
-		why.Steps = append(why.Steps, admin.Step{Step: "wait", Detail: wait.Detail})
+		why.Steps = append(why.Steps, api.Step{Step: "wait", Detail: wait.Detail})
 	}
 	if n := x.Decision.Node; wait.Waits && (n == nil || !n.Suspect()) {
 		answer += ", unless a worker returns in time"
@@ -115,22 +115,22 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	if why.Problem != "" {
 		answer += ", but it " + why.Problem + ": " + why.Consequence
 	}
-	why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: answer + in.AuthClause})
+	why.Steps = append(why.Steps, api.Step{Step: "answer", Detail: answer + in.AuthClause})
 	return why
 }
 
 // addDecision adds a step for each candidate, and sets the fields of why that describe the decision.
-func addDecision(why *admin.Why, x *route.Explanation, now time.Time, correct func(*route.Candidate)) {
+func addDecision(why *api.Why, x *route.Explanation, now time.Time, correct func(*route.Candidate)) {
 	for _, c := range x.Candidates(now.UnixMilli()) {
 		c.Why = c.Reason
 		correct(&c)
-		why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: c.Route, Status: c.Status, Why: c.Why,
+		why.Steps = append(why.Steps, api.Step{Step: "worker", Worker: c.Route, Status: c.Status, Why: c.Why,
 			Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, c.Why)})
 	}
 	why.Context = x.Decision.Path
 	why.NoContext = x.Decision.Why == route.NoContext
 	if h := x.Decision.OnHold; h != nil {
-		why.Hold = &admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *stateview.HoldOf(h.Hold)}
+		why.Hold = &api.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *stateview.HoldOf(h.Hold)}
 	}
 	switch n := x.Decision.Node; {
 	case n == nil:
@@ -147,13 +147,13 @@ func addDecision(why *admin.Why, x *route.Explanation, now time.Time, correct fu
 	}
 }
 
-func clientOf(q *admin.WhyRequest) netip.Addr {
+func clientOf(q *api.WhyRequest) netip.Addr {
 	return cmp.Or(q.Client, netip.AddrFrom4([4]byte{127, 0, 0, 1}))
 }
 
 // requestOf returns the request target of q, and all header lines except Host.
 // It adds the Connection header that an Upgrade header requires.
-func requestOf(q *admin.WhyRequest) (target string, headers []string) {
+func requestOf(q *api.WhyRequest) (target string, headers []string) {
 	headers = slices.Clone(q.Headers)
 	for _, value := range q.Cookies {
 		headers = append(headers, "Cookie: "+value)
@@ -171,7 +171,7 @@ func requestOf(q *admin.WhyRequest) (target string, headers []string) {
 
 // PortOf returns the port on which a request arrives: q.Port, else the port in q.Host, else the
 // default port of the scheme.
-func PortOf(q *admin.WhyRequest) int {
+func PortOf(q *api.WhyRequest) int {
 	if q.Port != 0 {
 		return q.Port
 	}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -20,14 +20,14 @@ import (
 
 // CheckListener returns an error if q names a port that is not for its protocol. A request without a scheme or a
 // port names none, and any other port of a request can be mapped to an HTTP listener.
-func CheckListener(q *admin.WhyRequest, settings *proxy.Config) error {
+func CheckListener(q *api.WhyRequest, settings *proxy.Config) error {
 	port := PortOf(q)
 	tcp := tcpListenerFor(q, settings)
 	servesHTTP := slices.ContainsFunc(settings.Listeners, func(l proxy.Listener) bool { return l.TCP == nil && int(addressOf(&l).Port()) == port })
 	_, _, err := net.SplitHostPort(q.Host)
 	hasPort := q.Port != 0 || err == nil
 	refuse := func(format string, args ...any) error {
-		return admin.InvalidRequestError{Field: "url", Err: fmt.Errorf(format, args...)}
+		return api.InvalidRequestError{Field: "url", Err: fmt.Errorf(format, args...)}
 	}
 	if q.Scheme != fsm.TypeTCP {
 		if tcp == nil || servesHTTP || (q.Scheme == "" && !hasPort) {
@@ -72,7 +72,7 @@ func addressOf(l *proxy.Listener) netip.AddrPort {
 }
 
 // tcpListenerFor returns the TCP listener on the port of q, or nil. Of several, it prefers the one with q's host.
-func tcpListenerFor(q *admin.WhyRequest, settings *proxy.Config) (found *proxy.Listener) {
+func tcpListenerFor(q *api.WhyRequest, settings *proxy.Config) (found *proxy.Listener) {
 	for i := range settings.Listeners {
 		l := &settings.Listeners[i]
 		address := addressOf(l)
@@ -87,10 +87,10 @@ func tcpListenerFor(q *admin.WhyRequest, settings *proxy.Config) (found *proxy.L
 }
 
 // explainConnection completes why for a connection. If q names only the application, no listener takes part.
-func explainConnection(why *admin.Why, t *route.Table, now time.Time, q *admin.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) {
+func explainConnection(why *api.Why, t *route.Table, now time.Time, q *api.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) {
 	why.IsConnection = true
 	add := func(step, format string, args ...any) {
-		why.Steps = append(why.Steps, admin.Step{Step: step, Detail: fmt.Sprintf(format, args...)})
+		why.Steps = append(why.Steps, api.Step{Step: step, Detail: fmt.Sprintf(format, args...)})
 	}
 	balancer, _ := fsm.Path(q.Path).TCPBalancer()
 	client := clientOf(q)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/proxy"
 )
 
@@ -21,8 +21,8 @@ func TestQuestionMustFitTheProtocolOfItsPort(t *testing.T) {
 		"tcp://lb:443/x":      "has no path",
 		"tcp://lb:22":         "use one of 443 (sso)",
 	} {
-		var q admin.WhyRequest
-		q.Scheme, q.Host, q.Path, _ = admin.SplitURL(url)
+		var q api.WhyRequest
+		q.Scheme, q.Host, q.Path, _ = api.SplitURL(url)
 		err := CheckListener(&q, settings)
 		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", url, err, want)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -34,13 +34,13 @@ func TestExplainReportsUnhealthyWorker(t *testing.T) {
 	} {
 		table := proxy.TableOf(state)
 		c.trouble(table.Node("w1"))
-		why := unobserved(table).Explain(admin.WhyRequest{Path: "/shop/a"}, &proxy.Config{})
+		why := unobserved(table).Explain(api.WhyRequest{Path: "/shop/a"}, &proxy.Config{})
 		last := len(why.Steps) - 1
 		if got := why.Steps[last].Detail; got != c.want || why.Steps[last-1].Detail != NotKnown {
 			t.Errorf("%q, want %q; before it %q", got, c.want, why.Steps[last-1].Detail)
 		}
 	}
-	why := unobserved(proxy.TableOf(state)).Explain(admin.WhyRequest{Path: "/nothing"}, &proxy.Config{})
+	why := unobserved(proxy.TableOf(state)).Explain(api.WhyRequest{Path: "/nothing"}, &proxy.Config{})
 	if got := why.Steps[len(why.Steps)-1].Detail; !strings.HasPrefix(got, "404") || len(why.Steps) != 3 {
 		t.Errorf("%+v", why.Steps)
 	}
@@ -65,21 +65,21 @@ func TestExplainAppliesRules(t *testing.T) {
 		t.Fatal(err, results)
 	}
 	for _, c := range []struct {
-		q    admin.WhyRequest
+		q    api.WhyRequest
 		want int
 	}{
-		{admin.WhyRequest{Path: "/admin"}, 403},
-		{admin.WhyRequest{Path: "/admin", Client: netip.MustParseAddr("10.1.2.3")}, 404}, // allowed, but there is no worker
-		{admin.WhyRequest{Path: "/secret"}, 403},
-		{admin.WhyRequest{Path: "/secret", Certificate: true}, 404},
-		{admin.WhyRequest{Path: "/safe"}, 404},
-		{admin.WhyRequest{Path: "/safe", Scheme: "http"}, 308},
-		{admin.WhyRequest{Host: "localhost:8080"}, 410},
-		{admin.WhyRequest{Host: "localhost:8080", Port: 81}, 404},
-		{admin.WhyRequest{Scheme: "http", Method: "POST"}, 405},
-		{admin.WhyRequest{Scheme: "http"}, 404},
-		{admin.WhyRequest{Path: "/go/admin", Headers: []string{"x-beta: 1"}, Cookies: []string{"a=b"}}, 403},
-		{admin.WhyRequest{Path: "/go/admin", Headers: []string{"x-beta: 2"}, Cookies: []string{"a=b"}}, 404},
+		{api.WhyRequest{Path: "/admin"}, 403},
+		{api.WhyRequest{Path: "/admin", Client: netip.MustParseAddr("10.1.2.3")}, 404}, // allowed, but there is no worker
+		{api.WhyRequest{Path: "/secret"}, 403},
+		{api.WhyRequest{Path: "/secret", Certificate: true}, 404},
+		{api.WhyRequest{Path: "/safe"}, 404},
+		{api.WhyRequest{Path: "/safe", Scheme: "http"}, 308},
+		{api.WhyRequest{Host: "localhost:8080"}, 410},
+		{api.WhyRequest{Host: "localhost:8080", Port: 81}, 404},
+		{api.WhyRequest{Scheme: "http", Method: "POST"}, 405},
+		{api.WhyRequest{Scheme: "http"}, 404},
+		{api.WhyRequest{Path: "/go/admin", Headers: []string{"x-beta: 1"}, Cookies: []string{"a=b"}}, 403},
+		{api.WhyRequest{Path: "/go/admin", Headers: []string{"x-beta: 2"}, Cookies: []string{"a=b"}}, 404},
 	} {
 		why := unobserved(proxy.TableOf(state)).Explain(c.q, &proxy.Config{})
 		if why.Status == nil || *why.Status != c.want {
@@ -107,7 +107,7 @@ func TestExplainReportsAuthentication(t *testing.T) {
 		t.Fatal(err, results)
 	}
 	for path, want := range map[string]bool{"/shop/a": true, "/shop/open": false, "/shop/closed": false} {
-		why := unobserved(proxy.TableOf(state)).Explain(admin.WhyRequest{Path: path}, &proxy.Config{})
+		why := unobserved(proxy.TableOf(state)).Explain(api.WhyRequest{Path: path}, &proxy.Config{})
 		got := why.Steps[len(why.Steps)-1].Detail
 		if strings.Contains(got, "authentication") != want || (want && got != "w1, only after authentication by shared.rules[2]") {
 			t.Errorf("%s: %q", path, got)

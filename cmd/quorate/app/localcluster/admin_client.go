@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
@@ -81,17 +81,17 @@ func (r *Replica) JSON(ctx context.Context, path string, into any) error {
 
 // Backup returns the file that `quorate backup` writes.
 func (r *Replica) Backup(ctx context.Context) ([]byte, error) {
-	return r.Do(ctx, admin.GetBackup.Request(endpoint.None{}))
+	return r.Do(ctx, api.GetBackup.Request(endpoint.None{}))
 }
 
 // Status returns the data that `quorate status` shows.
-func (r *Replica) Status(ctx context.Context) (*admin.Status, error) {
-	s, _, err := admin.GetStatus.Call(ctx, r, admin.AtRequest{})
+func (r *Replica) Status(ctx context.Context) (*api.Status, error) {
+	s, _, err := api.GetStatus.Call(ctx, r, api.AtRequest{})
 	return &s, err
 }
 
 // Problems formats the problems of a Status on one line.
-func Problems(list []admin.Problem) string {
+func Problems(list []api.Problem) string {
 	var all []string
 	for _, p := range list {
 		all = append(all, strings.TrimSpace(p.Code+" "+p.Replica)+": "+p.Detail)
@@ -100,13 +100,13 @@ func Problems(list []admin.Problem) string {
 }
 
 // Workers returns the data that `quorate workers` shows.
-func (r *Replica) Workers(ctx context.Context) ([]admin.Worker, error) {
-	w, _, err := admin.ListWorkers.Call(ctx, r, admin.AtRequest{})
+func (r *Replica) Workers(ctx context.Context) ([]api.Worker, error) {
+	w, _, err := api.ListWorkers.Call(ctx, r, api.AtRequest{})
 	return w.Workers, err
 }
 
 // Worker returns the replica's view of the named worker, or nil if the worker is not registered.
-func (r *Replica) Worker(ctx context.Context, name string) (*admin.Worker, error) {
+func (r *Replica) Worker(ctx context.Context, name string) (*api.Worker, error) {
 	all, err := r.Workers(ctx)
 	for i := range all {
 		if all[i].Route == name {
@@ -119,7 +119,7 @@ func (r *Replica) Worker(ctx context.Context, name string) (*admin.Worker, error
 // Metric returns the sum of a metric's samples whose labels contain all of the given strings. It
 // returns 0 if no sample matches.
 func (r *Replica) Metric(ctx context.Context, name string, having ...string) (sum float64, err error) {
-	text, err := r.Do(ctx, admin.GetMetrics.Request(endpoint.None{}))
+	text, err := r.Do(ctx, api.GetMetrics.Request(endpoint.None{}))
 	if err != nil {
 		return 0, err
 	}

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 )
 
@@ -58,7 +58,7 @@ func (r *Replica) RestartInPlace() error {
 		if err == nil && code != 0 && code != 3 { // 3 is a success after which the file's shared settings differ
 			err = fmt.Errorf("%s: exit code %d: %s", r.Name, code, stderr)
 		}
-		var restart admin.Restart
+		var restart api.Restart
 		if err == nil {
 			err = json.Unmarshal([]byte(stdout), &restart)
 		}
@@ -164,6 +164,6 @@ func (r *Replica) checkHealthy(ctx context.Context) error {
 
 // isClusterProblem reports whether a problem concerns the cluster itself. Worker problems are
 // excluded, because workers may be down on purpose.
-func isClusterProblem(p admin.Problem) bool {
+func isClusterProblem(p api.Problem) bool {
 	return problem.Hinders(p.Code)
 }

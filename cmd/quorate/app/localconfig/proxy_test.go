@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
@@ -24,7 +24,7 @@ func TestRequestSettingsIncludeListenersAndReadyPath(t *testing.T) {
 		host, path string
 		want       int
 	}{{"a:8080", "/", 308}, {"a:8081", "/", 404}, {"a:8081", "/.ready", 200}} {
-		why := history.Explain(proxy.TableOf(fsm.New()), 1, time.Now(), admin.WhyRequest{Scheme: "http", Host: q.host, Path: q.path}, RequestSettings(c), func(*route.Candidate) {})
+		why := history.Explain(proxy.TableOf(fsm.New()), 1, time.Now(), api.WhyRequest{Scheme: "http", Host: q.host, Path: q.path}, RequestSettings(c), func(*route.Candidate) {})
 		if why.Status == nil || *why.Status != q.want {
 			t.Errorf("%s%s: got %+v, want status %d", q.host, q.path, why.Steps, q.want)
 		}

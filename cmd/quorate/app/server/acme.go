@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
@@ -86,7 +86,7 @@ func checkACMESettings(next fsm.ACMESettings, store *autotls.Store) error {
 	if len(next.Hosts) == 0 || len(store.Keyring().IDs()) > 0 {
 		return nil
 	}
-	return admin.InvalidRequestError{Field: "shared.acme.hosts",
+	return api.InvalidRequestError{Field: "shared.acme.hosts",
 		Err: errors.New("shared.acme.hosts: requires cluster.secret_file or acme.key_file on the replicas, to encrypt the private keys")}
 }
 
@@ -98,7 +98,7 @@ func checkDNSProvider(now, next fsm.ACMESettings, cfg *config.Config) error {
 	if !isFirstUse || cfg.ACME.DNS != nil {
 		return nil
 	}
-	return admin.InvalidRequestError{Field: "shared.acme.hosts",
+	return api.InvalidRequestError{Field: "shared.acme.hosts",
 		Err: errors.New("shared.acme.hosts: a wildcard or dns-01 requires the section acme.dns: first add it to every replica's configuration, and reload")}
 }
 

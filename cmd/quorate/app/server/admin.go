@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
@@ -182,4 +183,4 @@ var (
 )
 
 // hosts implements GET /api/v1/hosts.
-func (s *Server) hosts() admin.Hosts { return stateview.HostsOf(s.proxy.Table()) }
+func (s *Server) hosts() api.Hosts { return stateview.HostsOf(s.proxy.Table()) }

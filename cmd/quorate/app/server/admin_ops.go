@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
@@ -71,14 +72,14 @@ func (o operator) operations() admin.Operations {
 // membership returns the callbacks for replica removal and leadership transfer.
 func (o operator) membership() admin.Membership {
 	return admin.Membership{
-		Remove: func(ctx context.Context, who string) (admin.Removed, error) {
+		Remove: func(ctx context.Context, who string) (api.Removed, error) {
 			ctx, cancel := context.WithTimeout(ctx, 8*time.Second) // long enough for the leader to transfer leadership before it is removed
 			defer cancel()
 			by, _ := admin.Asked(ctx)
 			left, err := o.replica.Remove(raftnode.AskedBy(ctx, by), who)
-			return admin.Removed{ID: left.ID, Name: left.Name, Voters: left.Voters, WantedVoters: left.Wanted, FailureTolerance: left.Tolerance}, convertRefusal(err)
+			return api.Removed{ID: left.ID, Name: left.Name, Voters: left.Voters, WantedVoters: left.Wanted, FailureTolerance: left.Tolerance}, convertRefusal(err)
 		},
-		Transfer: func(ctx context.Context, who string) (admin.TransferResult, error) {
+		Transfer: func(ctx context.Context, who string) (api.TransferResult, error) {
 			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 			defer cancel()
 			now, err := o.replica.Transfer(ctx, who)
@@ -86,7 +87,7 @@ func (o operator) membership() admin.Membership {
 				by, reason := admin.Asked(ctx)
 				o.lastTransfer.Store(&raftnode.Moved{Leader: now.Name, Term: now.Term, By: by, Reason: reason})
 			}
-			return admin.TransferResult{ID: now.ID, Name: now.Name, Term: now.Term, Took: now.Took.Seconds()}, convertRefusal(err)
+			return api.TransferResult{ID: now.ID, Name: now.Name, Term: now.Term, Took: now.Took.Seconds()}, convertRefusal(err)
 		},
 	}
 }
@@ -142,7 +143,7 @@ func (e rewordedError) Unwrap() error { return e.error }
 // explainProposeError.
 func convertRefusal(err error) error {
 	if no, ok := errors.AsType[*raftnode.Refusal](err); ok {
-		return &admin.Refused{Detail: no.Why, Hint: no.Help, Unknown: no.Unknown}
+		return &api.Refused{Detail: no.Why, Hint: no.Help, Unknown: no.Unknown}
 	}
 	return explainProposeError(err)
 }
@@ -190,12 +191,12 @@ func laggingMembers(members []raftnode.Member, index uint64) (names []string, si
 }
 
 // drainStatus queries all replicas for their remaining traffic to a worker or an application.
-func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, id appid.ID) (d admin.Drain) {
+func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, id appid.ID) (d api.Drain) {
 	now, p := o.replica.State(), id.Path
 	hold := stateview.HoldOfTarget(now.State, r, id)
 	workers := clusterstatus.DrainedWorkers(now.State, r, id)
 	o.pollPeers(ctx, func(members []raftnode.Member) bool {
-		d = admin.Drain{Route: string(r), Context: string(p), Alias: id.Host, Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
+		d = api.Drain{Route: string(r), Context: string(p), Alias: id.Host, Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
 		clusterstatus.AddDraining(&d, workers, members, now.Index, time.Since(o.started))
 		clusterstatus.AddExpired(&d, members, o.replica.State().State, time.Now(), time.Since(o.started))
 		clusterstatus.AddSessions(&d, o.proxy.Table(), members)
@@ -233,7 +234,7 @@ func (o operator) unmetNeeds(s *fsm.Settings) []string {
 }
 
 // mergeSettings is sharedsettings.Bodies.Merge, followed by the checks that depend on the running replica.
-func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Settings, []admin.SettingChange, error) {
+func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Settings, []api.SettingChange, error) {
 	next, changes, err := o.bodies.Merge(section, now, o.standalone)
 	if err != nil {
 		return nil, nil, err
@@ -267,7 +268,7 @@ func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []
 
 func checkEntrySize(cmds []fsm.Command) error {
 	if err := sharedsettings.CheckEntrySize(cmds); err != nil {
-		return &admin.Refused{Detail: err.Error()}
+		return &api.Refused{Detail: err.Error()}
 	}
 	return nil
 }
@@ -279,7 +280,7 @@ func (o operator) proposePreviewed(ctx context.Context, cmds []fsm.Command, dry 
 	}
 	index, err := o.replica.ProposeAll(ctx, cmds)
 	if errors.Is(err, raftnode.ErrGuardFailed) {
-		return 0, &admin.Refused{Detail: fsm.GuardFailed}
+		return 0, &api.Refused{Detail: fsm.GuardFailed}
 	} else if err != nil {
 		return 0, explainProposeError(err)
 	}
@@ -290,7 +291,7 @@ func (o operator) proposePreviewed(ctx context.Context, cmds []fsm.Command, dry 
 		n := o.replica.State().State.Node(c.Route)
 		isAsProposed := n != nil && n.Config.URL() == c.Config.URL() && n.Config.Fixed
 		if !isAsProposed {
-			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation: try again"}
+			return 0, &api.Refused{Detail: string(c.Route) + " was modified concurrently by another operation: try again"}
 		}
 	}
 	return index, nil

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -142,7 +142,7 @@ func TestDrainStatusAddsTheRequestsOfPeers(t *testing.T) {
 		f.commit(fsm.FromOperator, fsm.Command{Op: fsm.OpDrain, Route: "w1"})
 		f.addPeer(raftnode.Report{Draining: []raftnode.Draining{{Route: "w1", Requests: 3}}})
 		got := f.operator().drainStatus(t.Context(), "w1", appid.ID{})
-		wantEqual(t, "drain", got, admin.Drain{Route: "w1", Hold: got.Hold, InFlight: 3, Silent: []string{}, Unconfirmed: []string{},
-			Sessions: &admin.DrainSessions{Partial: true, Timeout: 60}, DrainedAfter: 60})
+		wantEqual(t, "drain", got, api.Drain{Route: "w1", Hold: got.Hold, InFlight: 3, Silent: []string{}, Unconfirmed: []string{},
+			Sessions: &api.DrainSessions{Partial: true, Timeout: 60}, DrainedAfter: 60})
 	})
 }

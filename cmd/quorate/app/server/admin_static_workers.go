@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
@@ -18,22 +18,22 @@ import (
 
 // addStaticWorker registers or updates the static worker described by item, an element of
 // shared.workers.
-func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool, by, source string) (admin.Added, error) {
+func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool, by, source string) (api.Added, error) {
 	w, err := config.LoadWorker(item)
 	if err != nil {
-		return admin.Added{}, sharedsettings.InvalidKeyError(err)
+		return api.Added{}, sharedsettings.InvalidKeyError(err)
 	}
 	now, _, err := o.read(ctx)
 	if err != nil {
-		return admin.Added{}, err
+		return api.Added{}, err
 	}
 	if err := sharedsettings.CheckZone(w, now.Settings(), "zone"); err != nil {
-		return admin.Added{}, err
+		return api.Added{}, err
 	}
 	balancer := now.Settings().DefaultBalancer
 	omitsHosts := len(w.Hosts) == 0
 	w = w.Canonical(balancer)
-	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.ContextPaths(), FileDiffers: sharedsettings.FileDiffers(o.latestCfg(), w, balancer), Also: []string{}}
+	out := api.Added{Route: w.Name, URL: w.URL, Contexts: w.ContextPaths(), FileDiffers: sharedsettings.FileDiffers(o.latestCfg(), w, balancer), Also: []string{}}
 	all := sharedsettings.StaticWorkersOf(sharedsettings.RelatedNodes(now, w), balancer)
 	is, known := all[w.Name]
 	var cookie *config.Worker // a worker in the same balancer that uses a different cookie
@@ -56,7 +56,7 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 		refusal.Hint = "To change it, use --replace (API: ?replace=true)"
 		return out, refusal
 	case cookie != nil:
-		return out, &admin.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.AffinityCookie, cookie.Name)}
+		return out, &api.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.AffinityCookie, cookie.Name)}
 	default:
 		if err := o.checkConflicts(ctx, now, w); err != nil {
 			return out, err
@@ -93,9 +93,9 @@ func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.W
 		at := n.Config.URL()
 		switch {
 		case string(n.Route) == w.Name:
-			return &admin.Refused{Detail: fmt.Sprintf("%s is already registered through MCMP, from %s. Choose another name, or stop and remove that worker", w.Name, at)}
+			return &api.Refused{Detail: fmt.Sprintf("%s is already registered through MCMP, from %s. Choose another name, or stop and remove that worker", w.Name, at)}
 		case n.Config.Port == port && strings.EqualFold(n.Config.Host, host):
-			return &admin.Refused{Detail: fmt.Sprintf("%s has registered %s through MCMP, so that address already receives requests. To replace it, stop and remove that worker", n.Route, at)}
+			return &api.Refused{Detail: fmt.Sprintf("%s has registered %s through MCMP, so that address already receives requests. To replace it, stop and remove that worker", n.Route, at)}
 		}
 	}
 	if w.IsTCP() {
@@ -104,7 +104,7 @@ func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.W
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if err := o.proxy.CheckAddress(ctx, scheme, host, port); health.IsReplica(err) {
-		return &admin.Refused{Detail: err.Error()}
+		return &api.Refused{Detail: err.Error()}
 	}
 	return nil
 }
@@ -113,10 +113,10 @@ func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.W
 // can detect that, because it must send nothing.
 func checkNotListener(w config.Worker, members []raftnode.Member) error {
 	for _, m := range members {
-		replica := admin.Replica{Addresses: admin.Addresses(m.Report.Addresses)}
+		replica := api.Replica{Addresses: api.Addresses(m.Report.Addresses)}
 		at := slices.Index(replica.ShownTrafficAddresses(), w.URL)
 		if at >= 0 && replica.Addresses.TCP[replica.Addresses.Traffic[at]] == w.Balancer {
-			return &admin.Refused{Detail: fmt.Sprintf("%s is the listener of %s for this balancer, so connections would loop: use the address of the server itself", w.URL, m.Name)}
+			return &api.Refused{Detail: fmt.Sprintf("%s is the listener of %s for this balancer, so connections would loop: use the address of the server itself", w.URL, m.Name)}
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -28,7 +28,7 @@ func TestAddingStaticWorkers(t *testing.T) {
 	s := startBlockingServer(t, "replica.drain_timeout=0s", "upstream.health.fails=1", "shared.zones[0].name=dc1", "shared.zones[1].name=dc2")
 	f := &fixture{Server: s.Server, t: t}
 	o := f.operator()
-	add := func(name, url, more string, replace bool) (admin.Added, error) {
+	add := func(name, url, more string, replace bool) (api.Added, error) {
 		if more != "" {
 			more = ", " + more
 		}
@@ -50,7 +50,7 @@ func TestAddingStaticWorkers(t *testing.T) {
 		got, err := add(c.name, c.url, c.more, c.replace)
 		must(t, err)
 		wantEqual(t, c.name+" is unchanged", got.Index == 0, c.unchanged)
-		wantEqual(t, c.name, got, admin.Added{Index: got.Index, Route: c.name, URL: c.url, Contexts: []string{"/"},
+		wantEqual(t, c.name, got, api.Added{Index: got.Index, Route: c.name, URL: c.url, Contexts: []string{"/"},
 			Replaced: c.replace, Also: append([]string{}, c.also...), FileDiffers: true})
 	}
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/eventlog"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
@@ -13,22 +13,22 @@ import (
 
 // handleChanges implements GET /api/v1/changes: the differences between two points in time and
 // their causes.
-func (s *Server) handleChanges(from, to string, loads bool, d fsm.Disclosure) (admin.Changes, error) {
+func (s *Server) handleChanges(from, to string, loads bool, d fsm.Disclosure) (api.Changes, error) {
 	a, err := s.stateAt("from", from)
-	if _, wrong := errors.AsType[admin.InvalidRequestError](err); err != nil && !wrong {
+	if _, wrong := errors.AsType[api.InvalidRequestError](err); err != nil && !wrong {
 		a, err = s.earliestState(err)
 	}
 	if err != nil {
-		return admin.Changes{}, err
+		return api.Changes{}, err
 	}
 	b, err := s.stateAt("to", to)
 	if err != nil {
-		return admin.Changes{}, err
+		return api.Changes{}, err
 	}
 	if a.Index > b.Index {
 		a, b = b, a
 	}
-	out := admin.Changes{From: a.Moment, To: b.Moment, Changes: []admin.Difference{}, Notes: append(a.Warnings, b.Warnings...)}
+	out := api.Changes{From: a.Moment, To: b.Moment, Changes: []api.Difference{}, Notes: append(a.Warnings, b.Warnings...)}
 	before, after := history.RedactAlike(a.State, b.State)
 	out.SettingsDiff = sharedsettings.Diff(before, after, d)
 	changes := history.Changes(before, after)
@@ -49,7 +49,7 @@ func (s *Server) handleChanges(from, to string, loads bool, d fsm.Disclosure) (a
 	}
 	causes := causeFinder(events)
 	for _, c := range changes {
-		out.Changes = append(out.Changes, admin.Difference{Change: c.Change, Route: c.Route, Context: c.Context, Detail: c.Detail, Cause: causes(&c)})
+		out.Changes = append(out.Changes, api.Difference{Change: c.Change, Route: c.Route, Context: c.Context, Detail: c.Detail, Cause: causes(&c)})
 	}
 	return out, nil
 }
@@ -71,13 +71,13 @@ func (s *Server) earliestState(why error) (*eventlog.HistoricalState, error) {
 
 // causeFinder returns a function that finds the latest event that caused a change. The events must
 // be ordered newest first.
-func causeFinder(events []admin.Event) func(*history.Change) *admin.Happening {
+func causeFinder(events []api.Event) func(*history.Change) *api.Happening {
 	by := map[string][]int{} // positions in the events slice, by worker name
 	for i := range events {
 		by[events[i].Route] = append(by[events[i].Route], i)
 	}
-	told := map[int]*admin.Happening{}
-	return func(c *history.Change) *admin.Happening {
+	told := map[int]*api.Happening{}
+	return func(c *history.Change) *api.Happening {
 		for _, i := range by[c.Route] {
 			if !c.MadeBy(&events[i]) {
 				continue

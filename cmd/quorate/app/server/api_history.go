@@ -4,17 +4,17 @@ import (
 	"context"
 	"iter"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/eventlog"
 )
 
 // handleHistory implements GET /api/v1/history.
-func (s *Server) handleHistory(q admin.HistoryQuery) (admin.History, error) {
+func (s *Server) handleHistory(q api.HistoryQuery) (api.History, error) {
 	return s.eventLog.History(s.replica.State(), q)
 }
 
 // handleEvents implements GET /api/v1/events.
-func (s *Server) handleEvents(ctx context.Context, since admin.Since) (iter.Seq[admin.Event], error) {
+func (s *Server) handleEvents(ctx context.Context, since api.Since) (iter.Seq[api.Event], error) {
 	return s.eventLog.Stream(ctx, since, s.replica.State().Index)
 }
 
@@ -25,10 +25,10 @@ func (s *Server) stateAt(field, moment string) (*eventlog.HistoricalState, error
 }
 
 // resolveMoment converts an index or a time, which can be relative, to an absolute Moment.
-func (s *Server) resolveMoment(moment string) (admin.Moment, error) {
+func (s *Server) resolveMoment(moment string) (api.Moment, error) {
 	t, err := s.stateAt("at", moment)
 	if err != nil {
-		return admin.Moment{}, err
+		return api.Moment{}, err
 	}
 	return t.Moment, nil
 }

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -25,10 +25,10 @@ import (
 func (s *Server) searchRequests(ctx context.Context, v url.Values) (requestlog.Result, error) {
 	q, err := requestlog.ParseQuery(v, s.cfg.Replica.Name, time.Now())
 	if wrong, ok := errors.AsType[*requestlog.ParameterError](err); ok {
-		return requestlog.Result{}, admin.InvalidRequestError{Field: wrong.Name, Err: fmt.Errorf("%.80q: %s", wrong.Value, wrong.Rule)}
+		return requestlog.Result{}, api.InvalidRequestError{Field: wrong.Name, Err: fmt.Errorf("%.80q: %s", wrong.Value, wrong.Rule)}
 	}
 	if name := v.Get("replica"); name != "" && name != s.cfg.Replica.Name && !slices.ContainsFunc(s.replica.Members(), func(m raftnode.Member) bool { return m.Name == name }) {
-		return requestlog.Result{}, admin.InvalidRequestError{Field: "replica", Err: fmt.Errorf("no replica is named %.80q", name)}
+		return requestlog.Result{}, api.InvalidRequestError{Field: "replica", Err: fmt.Errorf("no replica is named %.80q", name)}
 	}
 	parts, missing := queryAll[requestlog.Result](ctx, s.replica, topicRequests, v)
 	res := requestlog.Merge(q, v.Get("after"), parts)
@@ -53,9 +53,9 @@ type requestQuery struct {
 
 // findRequest implements GET /api/v1/requests/{id}. It searches the access logs only if no replica has the
 // request in memory.
-func (s *Server) findRequest(ctx context.Context, id string) (admin.RequestReport, error) {
+func (s *Server) findRequest(ctx context.Context, id string) (api.RequestReport, error) {
 	if !requestlog.IsID(id) {
-		return admin.RequestReport{}, admin.InvalidRequestError{Field: "id", Err: fmt.Errorf("%.80q: must be up to 64 letters, digits, dots, hyphens and underscores", id)}
+		return api.RequestReport{}, api.InvalidRequestError{Field: "id", Err: fmt.Errorf("%.80q: must be up to 64 letters, digits, dots, hyphens and underscores", id)}
 	}
 	var notes []string
 	if at, ok := requestlog.TimeOf(id); ok {
@@ -64,10 +64,10 @@ func (s *Server) findRequest(ctx context.Context, id string) (admin.RequestRepor
 		notes = []string{"quorate's own IDs have 26 characters, so this one is incomplete or from a front-end proxy"}
 	}
 	for _, inLog := range []bool{false, true} {
-		reports, missing := queryAll[admin.RequestReport](ctx, s.replica, topicRequest, requestQuery{id, inLog})
-		found := slices.DeleteFunc(slices.Clone(reports), func(r admin.RequestReport) bool { return r.Request == nil })
+		reports, missing := queryAll[api.RequestReport](ctx, s.replica, topicRequest, requestQuery{id, inLog})
+		found := slices.DeleteFunc(slices.Clone(reports), func(r api.RequestReport) bool { return r.Request == nil })
 		if len(found) > 0 {
-			latest := slices.MaxFunc(found, func(a, b admin.RequestReport) int { return a.Request.Time.Compare(b.Request.Time) })
+			latest := slices.MaxFunc(found, func(a, b api.RequestReport) int { return a.Request.Time.Compare(b.Request.Time) })
 			if len(found) > 1 && !slices.Contains(latest.Notes, repeatedID(id)) {
 				latest.Notes = append(latest.Notes, repeatedID(id))
 			}
@@ -80,7 +80,7 @@ func (s *Server) findRequest(ctx context.Context, id string) (admin.RequestRepor
 			notes = append(notes, (&requestlog.Result{Missing: missing}).Notes(time.UTC)...)
 		}
 	}
-	return admin.RequestReport{Notes: notes}, nil
+	return api.RequestReport{Notes: notes}, nil
 }
 
 func repeatedID(id string) string {
@@ -89,7 +89,7 @@ func repeatedID(id string) string {
 
 // findOwnRequest looks for a request on this replica, and explains it. Only the replica that routed a
 // request knows which workers it could reach.
-func (s *Server) findOwnRequest(ctx context.Context, q requestQuery) (report admin.RequestReport) {
+func (s *Server) findOwnRequest(ctx context.Context, q requestQuery) (report api.RequestReport) {
 	if q.AccessLog {
 		report.Source = "access log"
 		report.Request, report.Notes = s.findInAccessLog(ctx, q.ID)
@@ -153,7 +153,7 @@ func (s *Server) findInAccessLog(ctx context.Context, id string) (*requestlog.Re
 
 // explainRouting repeats the routing of a request with the state that it used. The record has no cookie, so
 // the session is represented by its route.
-func (s *Server) explainRouting(report *admin.RequestReport) {
+func (s *Server) explainRouting(report *api.RequestReport) {
 	r := report.Request
 	if r.Index == 0 {
 		return
@@ -163,7 +163,7 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 		report.Notes = append(report.Notes, "The routing cannot be explained: "+err.Error())
 		return
 	}
-	q := admin.WhyRequest{Host: r.Host, Path: r.Path, Method: r.Method, Scheme: "http", Certificate: r.Worker != ""}
+	q := api.WhyRequest{Host: r.Host, Path: r.Path, Method: r.Method, Scheme: "http", Certificate: r.Worker != ""}
 	q.Client, _ = netip.ParseAddr(r.Client)
 	if r.HTTPS {
 		q.Scheme = "https"
@@ -198,7 +198,7 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 		}
 	}
 	if first := firstWorker(r); first != "" && why.Worker != "" && why.Worker != first {
-		report.Routing = append(report.Routing, admin.Step{Step: "choose", Detail: first + " was selected"})
+		report.Routing = append(report.Routing, api.Step{Step: "choose", Detail: first + " was selected"})
 	}
 	// The record has the path of a declared site if the context is outside it.
 	site := p.Table.State().SiteAt(r.Host, fsm.Path(r.Path))
@@ -211,16 +211,16 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 }
 
 // questionForConnection names the listener of a connection, or its application if the listener has changed since.
-func (s *Server) questionForConnection(r *requestlog.Request, client netip.Addr) admin.WhyRequest {
+func (s *Server) questionForConnection(r *requestlog.Request, client netip.Addr) api.WhyRequest {
 	if s.addresses.TCP[r.Listener] == r.Balancer {
-		return admin.WhyRequest{Scheme: fsm.TypeTCP, Host: r.Listener, Client: client}
+		return api.WhyRequest{Scheme: fsm.TypeTCP, Host: r.Listener, Client: client}
 	}
-	return admin.WhyRequest{Path: string(fsm.TCPPath(r.Balancer)), Client: client}
+	return api.WhyRequest{Path: string(fsm.TCPPath(r.Balancer)), Client: client}
 }
 
 // explainTimeout names the setting that made a request time out, or returns "" if none did. The table is
 // the one that the request used, but the local settings are the current ones.
-func explainTimeout(r *requestlog.Request, q admin.WhyRequest, t *route.Table, settings *proxy.Config) string {
+func explainTimeout(r *requestlog.Request, q api.WhyRequest, t *route.Table, settings *proxy.Config) string {
 	worker := t.Record(fsm.JVMRoute(r.Worker))
 	path, refusal := route.ParsePath(r.Path, settings.Path)
 	if r.Error == "" || r.IsConnection() || worker == nil || refusal != route.None {
@@ -249,10 +249,10 @@ func firstWorker(r *requestlog.Request) string {
 	return r.Worker
 }
 
-func (s *Server) addNearbyEvents(report *admin.RequestReport) {
+func (s *Server) addNearbyEvents(report *api.RequestReport) {
 	const margin, limit = time.Minute, 10
 	r := report.Request
-	q := admin.HistoryQuery{Limit: 200}
+	q := api.HistoryQuery{Limit: 200}
 	if until := r.End().Add(margin); until.Before(time.Now()) {
 		q.Until = until.Format(time.RFC3339)
 	}
@@ -260,9 +260,9 @@ func (s *Server) addNearbyEvents(report *admin.RequestReport) {
 	if err != nil {
 		report.Notes = append(report.Notes, "The events cannot be read: "+err.Error())
 	}
-	distance := func(h admin.Happening) time.Duration { return max(r.Time.Sub(h.Time), h.Began.Sub(r.End()), 0) }
-	events := slices.DeleteFunc(past.Events, func(h admin.Happening) bool { return distance(h) > margin })
-	slices.SortStableFunc(events, func(a, b admin.Happening) int { return cmp.Compare(distance(a), distance(b)) })
+	distance := func(h api.Happening) time.Duration { return max(r.Time.Sub(h.Time), h.Began.Sub(r.End()), 0) }
+	events := slices.DeleteFunc(past.Events, func(h api.Happening) bool { return distance(h) > margin })
+	slices.SortStableFunc(events, func(a, b api.Happening) int { return cmp.Compare(distance(a), distance(b)) })
 	report.Events = events[:min(len(events), limit)]
-	slices.SortStableFunc(report.Events, func(a, b admin.Happening) int { return b.Time.Compare(a.Time) })
+	slices.SortStableFunc(report.Events, func(a, b api.Happening) int { return b.Time.Compare(a.Time) })
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
@@ -38,14 +38,14 @@ func sendWithID(t *testing.T, s *servertest.Server, id, target string, header ..
 	testenv.Eventually(t, "the request is recorded", func() bool { return len(searchIDs(t, s, "id="+id)) > before })
 }
 
-func reportOf(t *testing.T, s *servertest.Server, id string, status int) (report admin.RequestReport) {
+func reportOf(t *testing.T, s *servertest.Server, id string, status int) (report api.RequestReport) {
 	t.Helper()
 	s.Call(t, "GET /api/v1/requests/"+id, "").Decode(t, status, &report)
 	return report
 }
 
 // wantNotes checks that the notes of a report contain the given texts, one in each.
-func wantNotes(t *testing.T, report admin.RequestReport, texts ...string) {
+func wantNotes(t *testing.T, report api.RequestReport, texts ...string) {
 	t.Helper()
 	if !slices.EqualFunc(report.Notes, texts, strings.Contains) {
 		t.Errorf("the notes are %q, want %q", report.Notes, texts)
@@ -53,7 +53,7 @@ func wantNotes(t *testing.T, report admin.RequestReport, texts ...string) {
 }
 
 // stepDetail returns the details of the routing steps with a name.
-func stepDetail(report admin.RequestReport, name string) (detail string) {
+func stepDetail(report api.RequestReport, name string) (detail string) {
 	for _, step := range report.Routing {
 		if step.Step == name {
 			detail += step.Detail
@@ -107,7 +107,7 @@ func TestRequestsAreFoundInMemory(t *testing.T) {
 		if !strings.Contains(stepDetail(report, "session"), "w2") || stepDetail(report, "at")+stepDetail(report, "answer") != "" {
 			t.Errorf("the routing is %+v", report.Routing)
 		}
-		if !slices.ContainsFunc(report.Events, func(h admin.Happening) bool { return slices.Contains(h.Workers, "w2") }) {
+		if !slices.ContainsFunc(report.Events, func(h api.Happening) bool { return slices.Contains(h.Workers, "w2") }) {
 			t.Errorf("the events lack the registration of w2: %+v", report.Events)
 		}
 		if body := s.Call(t, "GET /api/v1/requests/good", "").Body; strings.Contains(body, "SECRET") {
@@ -189,7 +189,7 @@ func TestReportHasTheEventsNearestToItsRequest(t *testing.T) {
 	s.Call(t, "POST /api/v1/workers/w1/hold", `{"reason": "farthest"}`).Want(t, 200)
 
 	events := reportOf(t, s, "early", 200).Events
-	if len(events) != 10 || slices.ContainsFunc(events, func(h admin.Happening) bool { return strings.Contains(h.Detail, "farthest") }) {
+	if len(events) != 10 || slices.ContainsFunc(events, func(h api.Happening) bool { return strings.Contains(h.Detail, "farthest") }) {
 		t.Errorf("the events are %+v, want the 10 nearest", events)
 	}
 }

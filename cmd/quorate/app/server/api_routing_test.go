@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/requestlog"
 )
 
 func TestRoutingExplanationSaysWhenItCanDiffer(t *testing.T) {
 	withLeader(t, func(t *testing.T, f *fixture) {
 		f.addWorker("w1", "a")
-		explain := func(r requestlog.Request) admin.RequestReport {
+		explain := func(r requestlog.Request) api.RequestReport {
 			r.Index, r.Time, r.Method, r.Host, r.Path = f.replica.State().Index, time.Now(), "GET", "a", "/shop/"
-			report := admin.RequestReport{Request: &r}
+			report := api.RequestReport{Request: &r}
 			f.explainRouting(&report)
 			return report
 		}

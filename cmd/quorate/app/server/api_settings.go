@@ -1,23 +1,23 @@
 package server
 
 import (
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/fsm"
 )
 
 // handleSettings implements GET /api/v1/settings. The argument is a log index or a time; empty
 // means now.
-func (s *Server) handleSettings(at string, d fsm.Disclosure) (admin.SharedKeys, error) {
+func (s *Server) handleSettings(at string, d fsm.Disclosure) (api.SharedKeys, error) {
 	if at != "" {
 		t, err := s.stateAt("at", at)
 		if err != nil {
-			return admin.SharedKeys{}, err
+			return api.SharedKeys{}, err
 		}
-		return admin.SharedKeys{Index: t.Index, Keys: sharedsettings.Describe(t.State, d)}, nil
+		return api.SharedKeys{Index: t.Index, Keys: sharedsettings.Describe(t.State, d)}, nil
 	}
 	now := s.replica.State()
-	out := admin.SharedKeys{Index: now.Index, Keys: s.settingsCache.Get(now.State, d)}
+	out := api.SharedKeys{Index: now.Index, Keys: s.settingsCache.Get(now.State, d)}
 	for _, m := range s.replica.Members() {
 		differ := m.Report.Shared
 		if m.Self {

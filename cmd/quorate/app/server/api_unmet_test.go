@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -33,7 +33,7 @@ func TestDryRunReportsUnusableFiles(t *testing.T) {
 		{"action: files, root: %q", file("missing"), "root"},
 	} {
 		rule := fmt.Sprintf(c.rule, c.file)
-		var plan admin.Settings
+		var plan api.Settings
 		s.Call(t, "POST /api/v1/settings?dry_run=true", "shared: {rules: [{"+rule+"}]}").Decode(t, http.StatusOK, &plan)
 		if c.key == "" {
 			if len(plan.Unmet) > 0 {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 )
@@ -14,7 +14,7 @@ import (
 // historicalRouting is the routing table at an earlier point in time.
 type historicalRouting struct {
 	*history.Past
-	moment   admin.Moment
+	moment   api.Moment
 	warnings []string
 }
 
@@ -40,10 +40,10 @@ func (s *Server) ownRoutingAt(moment string, instant time.Time) (*historicalRout
 }
 
 // handleWhy implements GET /api/v1/why. Unless q.At is set, it uses the live routing table.
-func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
+func (s *Server) handleWhy(q api.WhyRequest) (api.Why, error) {
 	settings := s.proxy.Settings()
 	if err := history.CheckListener(&q, settings); err != nil {
-		return admin.Why{}, err
+		return api.Why{}, err
 	}
 	if !q.IsConnection() {
 		q.Port = s.listenerPort(&q)
@@ -55,19 +55,19 @@ func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 	}
 	p, err := s.ownRoutingAt(q.At, time.Time{})
 	if err != nil {
-		return admin.Why{}, err
+		return api.Why{}, err
 	}
 	settings.Files = nil // the history does not record files
 	why := p.Explain(q, settings)
 	for _, d := range p.warnings {
-		why.Steps = slices.Insert(why.Steps, 1, admin.Step{Step: "dates", Detail: d})
+		why.Steps = slices.Insert(why.Steps, 1, api.Step{Step: "dates", Detail: d})
 	}
 	return why, nil
 }
 
 // listenerPort returns the port of the HTTP listener on which a request arrives. If no listener has the
 // requested port, it assumes a port mapping to the first listener for the request's scheme.
-func (s *Server) listenerPort(q *admin.WhyRequest) int {
+func (s *Server) listenerPort(q *api.WhyRequest) int {
 	asked, fits := history.PortOf(q), 0
 	for i, address := range s.addresses.Traffic {
 		if s.cfg.Traffic.Listeners[i].IsTCP() {
@@ -89,10 +89,10 @@ func (s *Server) listenerPort(q *admin.WhyRequest) int {
 }
 
 // workersAt implements GET /api/v1/workers for an earlier point in time.
-func (s *Server) workersAt(moment string) (admin.Workers, error) {
+func (s *Server) workersAt(moment string) (api.Workers, error) {
 	p, err := s.routingAt(moment)
 	if err != nil {
-		return admin.Workers{}, err
+		return api.Workers{}, err
 	}
 	list := clusterstatus.PastWorkers(p.Past)
 	list.Notes = append(p.warnings, p.Reached)

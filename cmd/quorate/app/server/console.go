@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
@@ -26,8 +27,8 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Version:       s.options.Version,
 		Manager:       manager,
 		Log:           s.log,
-		HeadlineParts: func(k *admin.Status) (string, string) { return statusline.Parts(k, time.Time{}) },
-		MayStop: func(k *admin.Status, r *admin.Replica) (bool, string) {
+		HeadlineParts: func(k *api.Status) (string, string) { return statusline.Parts(k, time.Time{}) },
+		MayStop: func(k *api.Status, r *api.Replica) (bool, string) {
 			then := clusterstatus.StoppingOf(k, r)
 			return !then.Harmful(), then.String()
 		},
@@ -38,7 +39,7 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Traffic:         s.trafficHistory,
 		WorkersAt:       s.workersAt,
 		StatusAt:        s.statusAt,
-		History: func(q admin.HistoryQuery) (admin.History, error) {
+		History: func(q api.HistoryQuery) (api.History, error) {
 			q.Observations = true
 			return s.handleHistory(q)
 		},

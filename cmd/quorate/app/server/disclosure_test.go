@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -33,7 +33,7 @@ func startWithSecrets(t *testing.T) (s *servertest.Server, before uint64, tokens
 		s.Call(t, "POST /api/v1/tokens", fmt.Sprintf(`{"name": %q, "role": %[1]q, "balancer": %q}`, role, balancer)).Decode(t, 200, &added)
 		tokens[role] = "Authorization: Bearer " + added.Token
 	}
-	var applied admin.Settings
+	var applied api.Settings
 	s.Call(t, "POST /api/v1/settings?force=true", settingsWithSecrets, yamlBody).Decode(t, 200, &applied)
 	return s, applied.BaseIndex, tokens
 }
@@ -42,7 +42,7 @@ func TestOnlyTheAdminRoleReadsValues(t *testing.T) {
 	s, before, tokens := startWithSecrets(t)
 	s.EditConfig("shared.rules[0].request_headers.set.X-Local=hush10") // causes config_differs
 	s.Call(t, "POST /api/v1/reload", "")
-	var current admin.SharedKeys
+	var current api.SharedKeys
 	s.Call(t, "GET /api/v1/settings", "").Decode(t, 200, &current)
 	now := current.Index
 	for request, showsAdmin := range map[string]bool{
@@ -89,7 +89,7 @@ func TestOnlyTheAdminRoleReadsValues(t *testing.T) {
 
 func TestDryRunBelowAdminShowsChangesButConfirmsNoGuess(t *testing.T) {
 	s, _, tokens := startWithSecrets(t)
-	dryRun := func(text string) (out admin.Settings) {
+	dryRun := func(text string) (out api.Settings) {
 		s.Call(t, "POST /api/v1/settings?dry_run=true", text, yamlBody, tokens["view"]).Decode(t, 200, &out)
 		return out
 	}
@@ -106,7 +106,7 @@ func TestDryRunBelowAdminShowsChangesButConfirmsNoGuess(t *testing.T) {
 
 func TestSettingsPrintedBelowAdminCannotReplaceValuesWithMasks(t *testing.T) {
 	s, _, tokens := startWithSecrets(t)
-	var printed admin.SharedKeys
+	var printed api.SharedKeys
 	s.Call(t, "GET /api/v1/settings", "", tokens["view"]).Decode(t, 200, &printed)
 	for _, key := range printed.Keys {
 		if !key.Secrets {

@@ -5,12 +5,12 @@ import (
 	"io"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/doctor"
 )
 
 // runDoctor implements GET /api/v1/doctor.
-func (s *Server) runDoctor(ctx context.Context) []admin.Finding {
+func (s *Server) runDoctor(ctx context.Context) []api.Finding {
 	return doctor.ExamineReplica(ctx, s.doctorInput())
 }
 

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
@@ -110,7 +110,7 @@ func requireFloatingIPSupport(wanted, current []string) error {
 	for i, address := range wanted {
 		if runtime.GOOS != "linux" && !slices.Contains(current, address) {
 			key := fmt.Sprintf("shared.floating_ips[%d]", i)
-			return admin.InvalidRequestError{Field: key,
+			return api.InvalidRequestError{Field: key,
 				Err: fmt.Errorf("%s: %s: floating IP addresses require Linux, but this replica runs on %s: remove the setting", key, address, runtime.GOOS)}
 		}
 	}
@@ -125,7 +125,7 @@ func rejectClusterAddresses(floating []string, members []raftnode.Member) error 
 		address, err := netip.ParseAddrPort(m.Address)
 		if i := slices.Index(floating, address.Addr().Unmap().String()); err == nil && i >= 0 {
 			key := fmt.Sprintf("shared.floating_ips[%d]", i)
-			return admin.InvalidRequestError{Field: key,
+			return api.InvalidRequestError{Field: key,
 				Err: fmt.Errorf("%s: %s is the cluster address of replica %s: choose an unused address", key, floating[i], m.Name)}
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/fsm"
@@ -64,7 +64,7 @@ func (s *Server) handOver(ctx context.Context, t tasks, next *handover.Successor
 	if err == nil {
 		sockets.Close()
 		s.supervisor.HandOver(next.PID)
-		restart.State = admin.RestartDone
+		restart.State = api.RestartDone
 		restart.PID = next.PID
 		restart.Version = to.ready.Version
 		s.log.Info("restarted", "pid", next.PID, "version", restart.Version, "took", time.Since(restart.Started).Round(time.Millisecond))
@@ -196,7 +196,7 @@ func (s *Server) reportNotReady(reason string) {
 
 // linger lets a ready successor take over, and serves the remaining requests and tunnels. After
 // replica.restart_drain_timeout, or when the replica stops, it drains them like any shutdown.
-func (s *Server) linger(t tasks, to *successorLink, restart admin.Restart) {
+func (s *Server) linger(t tasks, to *successorLink, restart api.Restart) {
 	defer to.Close()
 	following, endFollowing := context.WithCancel(context.Background())
 	s.floating.Detach()

@@ -6,7 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/quorate/quorate/admin"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusmetrics"
 	"github.com/quorate/quorate/fsm"
 )
@@ -91,6 +92,6 @@ func (g workerGauges) Collect(ch chan<- prometheus.Metric) {
 }
 
 // statusAndState implements statusmetrics.Collector.
-func (s *Server) statusAndState() (admin.Status, *fsm.State) {
+func (s *Server) statusAndState() (api.Status, *fsm.State) {
 	return s.currentStatus(), s.replica.State().State
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deadworkers"
 	"github.com/quorate/quorate/cmd/quorate/app/history/eventlog"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
@@ -65,7 +65,7 @@ func (s *Server) observe(ctx context.Context) error {
 			return nil
 		}
 	}
-	var problems []admin.Event
+	var problems []api.Event
 	for age := 0; ctx.Err() == nil; age++ {
 		state := s.replica.State().State
 		if age == 0 || age >= roundsPerStatus(sizeOf(state)) {
@@ -74,7 +74,7 @@ func (s *Server) observe(ctx context.Context) error {
 		view := s.currentView(problems)
 		news := s.eventLog.Observe(view)
 		if planted.UnrecordedOutage.On() {
-			news = slices.DeleteFunc(news, func(e admin.Event) bool { return e.Op == observation.Unavailable })
+			news = slices.DeleteFunc(news, func(e api.Event) bool { return e.Op == observation.Unavailable })
 		}
 		s.observations.store.Add(view.At, news)
 		s.observations.traffic.Tick(time.Now())
@@ -109,10 +109,10 @@ func (s *Server) recordShutdown(reason error) {
 	s.observations.store.Stop(now, s.replica.State().Index, reason.Error())
 }
 
-func (s *Server) currentView(problems []admin.Event) *eventlog.View {
+func (s *Server) currentView(problems []api.Event) *eventlog.View {
 	conditions := slices.Concat(s.observations.overrides.Conditions(), problems)
 	for _, r := range slices.Sorted(slices.Values(s.proxy.Unchecked())) {
-		conditions = append(conditions, admin.Event{Op: observation.Unchecked, Route: string(r)})
+		conditions = append(conditions, api.Event{Op: observation.Unchecked, Route: string(r)})
 	}
 	peers := s.replica.Peers()
 	now := s.replica.Status()
@@ -125,7 +125,7 @@ func (s *Server) currentView(problems []admin.Event) *eventlog.View {
 	}
 	for _, r := range unreachable {
 		if deadworkers.LacksStatus(s.proxy, r) {
-			conditions = append(conditions, admin.Event{Op: observation.Awaited, Route: string(r)})
+			conditions = append(conditions, api.Event{Op: observation.Awaited, Route: string(r)})
 		}
 	}
 	self := raftnode.Member{Self: true, Report: raftnode.Report{Moved: s.lastTransfer.Load()}}

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
@@ -137,7 +137,7 @@ func TestViewListsUncheckedWorkersInOrder(t *testing.T) {
 	withLeader(t, func(t *testing.T, f *fixture) {
 		f.addWorker("w2", "a")
 		f.addWorker("w1", "a")
-		wantEqual(t, "conditions", f.currentView(nil).Conditions, []admin.Event{{Op: observation.Unchecked, Route: "w1"}, {Op: observation.Unchecked, Route: "w2"}})
+		wantEqual(t, "conditions", f.currentView(nil).Conditions, []api.Event{{Op: observation.Unchecked, Route: "w1"}, {Op: observation.Unchecked, Route: "w2"}})
 	})
 }
 
@@ -145,7 +145,7 @@ func TestViewListsARestartedWorkerUntilItsStatus(t *testing.T) {
 	withLeader(t, func(t *testing.T, f *fixture) {
 		f.addWorker("w1", "a")
 		isListed := func() bool {
-			return slices.ContainsFunc(f.currentView(nil).Conditions, func(e admin.Event) bool { return e.Op == observation.Awaited })
+			return slices.ContainsFunc(f.currentView(nil).Conditions, func(e api.Event) bool { return e.Op == observation.Awaited })
 		}
 		w1 := f.proxy.HealthOf(f.proxy.Table().Node("w1"))
 		w1.Suspect(syscall.ECONNREFUSED)

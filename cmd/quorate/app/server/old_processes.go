@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/internal/overload"
@@ -47,14 +47,14 @@ func (o *oldProcesses) remaining() (requests int) {
 }
 
 // describe lists each process once. It omits this one, which has an old Server after a failed restart.
-func (o *oldProcesses) describe() (list []admin.OldProcess) {
+func (o *oldProcesses) describe() (list []api.OldProcess) {
 	for _, p := range o.List() {
 		if p.PID == os.Getpid() {
 			continue
 		}
-		i := slices.IndexFunc(list, func(other admin.OldProcess) bool { return other.PID == p.PID })
+		i := slices.IndexFunc(list, func(other api.OldProcess) bool { return other.PID == p.PID })
 		if i < 0 {
-			i, list = len(list), append(list, admin.OldProcess{PID: p.PID})
+			i, list = len(list), append(list, api.OldProcess{PID: p.PID})
 		}
 		clients := p.AllClients()
 		list[i].Requests += clients.Requests

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -46,7 +46,7 @@ func (s *Server) recordLastChange(index uint64, e fsm.Entry, results []fsm.Resul
 	for i := len(e.Commands) - 1; i >= 0; i-- {
 		if events := results[i].Events; len(events) > 0 {
 			v := events[len(events)-1]
-			s.lastChange.Store(&admin.Change{
+			s.lastChange.Store(&api.Change{
 				Index:   index,
 				Time:    time.UnixMilli(e.Time).UTC(),
 				Op:      v.Op,

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -25,7 +25,7 @@ type claims struct {
 }
 
 func (s *Server) ownClaims() claims {
-	return claims{Report: s.concurrency.Report(), IsRestarting: s.restarts.Last().State == admin.RestartRunning}
+	return claims{Report: s.concurrency.Report(), IsRestarting: s.restarts.Last().State == api.RestartRunning}
 }
 
 // announceRestartToPeers waits until the peers have queried the claims, and so know of the restart.
@@ -95,12 +95,12 @@ func (s *Server) overloadedApplications(members []raftnode.Member) []overload.Us
 }
 
 // addOverload adds to the explanation of a request that its application is overloaded, or its worker's pool full.
-func (s *Server) addOverload(why *admin.Why) {
+func (s *Server) addOverload(why *api.Why) {
 	if why.Problem == "" && slices.ContainsFunc(s.saturatedPools(), func(p raftnode.SaturatedPool) bool { return string(p.Route) == why.Worker }) {
 		noteWait(why, "has a full connection pool")
 	}
 	for _, u := range s.overloadedApplications(s.replica.Peers()) {
-		if i := slices.IndexFunc(why.Steps, func(x admin.Step) bool { return x.Step == "limit" && x.Why == u.Application }); i >= 0 {
+		if i := slices.IndexFunc(why.Steps, func(x api.Step) bool { return x.Step == "limit" && x.Why == u.Application }); i >= 0 {
 			why.Steps[i].Detail += ". It is overloaded: " + u.String()
 			if why.Problem == "" {
 				noteWait(why, "is overloaded")
@@ -109,7 +109,7 @@ func (s *Server) addOverload(why *admin.Why) {
 	}
 }
 
-func noteWait(why *admin.Why, cause string) {
+func noteWait(why *api.Why, cause string) {
 	why.Problem = cause
 	why.Consequence = "503 unless a slot becomes free in time"
 	why.Steps[len(why.Steps)-1].Detail += ", but it " + why.Problem + ": " + why.Consequence

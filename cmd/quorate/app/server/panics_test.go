@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/admin"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
 	"github.com/quorate/quorate/fsm"
@@ -41,7 +42,7 @@ func TestPanicIsCountedAndReportedForAnHour(t *testing.T) {
 	}
 	before := counted()
 	synctest.Test(t, func(t *testing.T) {
-		problemsAtPeer := func() []admin.Problem {
+		problemsAtPeer := func() []api.Problem {
 			members := []raftnode.Member{{Name: "lb2", Reachable: true, Report: raftnode.Report{LocalFailures: s.localFailures()}}}
 			view := clusterstatus.View{Now: time.Now(), Table: p.Table(), Members: members}
 			return clusterstatus.Build(&clusterstatus.Input{View: view, State: fsm.New(), Deployed: new(clusterstatus.DeployCounts)}).Problems

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -33,7 +33,7 @@ func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.Ra
 	case topicRequests:
 		return decodeAndCall(body, s.searchOwnRequests)
 	case topicRequest:
-		return decodeAndCall(body, func(q requestQuery) (admin.RequestReport, error) { return s.findOwnRequest(ctx, q), nil })
+		return decodeAndCall(body, func(q requestQuery) (api.RequestReport, error) { return s.findOwnRequest(ctx, q), nil })
 	case topicIdle:
 		return decodeAndCall(body, func(r fsm.JVMRoute) (time.Duration, error) { return s.proxy.Idle(r), nil })
 	case topicClaims:

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -32,7 +32,7 @@ func TestPeerThatFailsQueriesIsNotIgnored(t *testing.T) {
 		}
 		peer.stop()
 		testenv.Eventually(t, "lb2 is unreachable", func() bool { return !f.replica.Peers()[0].Reachable })
-		_, err = o.finalizeUpgrade(t.Context(), "ops", "cli:ops", admin.FinalizeRequest{DryRun: true})
+		_, err = o.finalizeUpgrade(t.Context(), "ops", "cli:ops", api.FinalizeRequest{DryRun: true})
 		wantError(t, err, "lb2 is not running or not reachable")
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
@@ -131,7 +131,7 @@ func (r *reloader) reloadCertificates() {
 }
 
 // Reload reloads the configuration and waits for the result.
-func (r *reloader) Reload(ctx context.Context) (result admin.ReloadResult, err error) {
+func (r *reloader) Reload(ctx context.Context) (result api.ReloadResult, err error) {
 	err = r.execute(ctx, func() (err error) {
 		result, err = r.reload()
 		return err
@@ -154,14 +154,14 @@ func (r *reloader) execute(ctx context.Context, operation func() error) error {
 }
 
 // reload reloads the configuration and logs the result.
-func (r *reloader) reload() (admin.ReloadResult, error) {
+func (r *reloader) reload() (api.ReloadResult, error) {
 	defer r.s.supervisor.Reloading()()
 	changed, restart, err := r.applyConfig()
 	if err != nil {
 		r.s.log.Error("configuration not reloaded", "errors", strings.Split(err.Error(), "\n"))
-		return admin.ReloadResult{}, err
+		return api.ReloadResult{}, err
 	}
-	result := admin.ReloadResult{Changed: append([]string{}, changed...), NeedsRestart: append([]string{}, restart...)}
+	result := api.ReloadResult{Changed: append([]string{}, changed...), NeedsRestart: append([]string{}, restart...)}
 	r.s.log.Info("configuration reloaded", "changed", result.Changed, "needs_restart", result.NeedsRestart)
 	result.IgnoredShared = slices.Sorted(maps.Keys(r.s.sharedKeyDrift()))
 	r.s.warnIgnoredSharedKeys()

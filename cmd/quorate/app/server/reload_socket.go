@@ -7,15 +7,15 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // A ReloadResponse is what a replica sends to a client of hostenv.RequestReload. The two can be different releases.
 type ReloadResponse struct {
-	Result admin.ReloadResult `json:"result"`
-	Error  string             `json:"error,omitempty"`
+	Result api.ReloadResult `json:"result"`
+	Error  string           `json:"error,omitempty"`
 }
 
 // startReloadSocket serves `quorate reload --pid` if the replica runs under systemd.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
@@ -22,10 +22,10 @@ import (
 )
 
 // reloadWith returns a function that reloads the initial configuration with a change.
-func (f *fixture) reloadWith() func(change func(*config.Config)) (admin.ReloadResult, error) {
+func (f *fixture) reloadWith() func(change func(*config.Config)) (api.ReloadResult, error) {
 	r := newReloader(f.Server, nil)
 	f.t.Cleanup(r.close)
-	return func(change func(*config.Config)) (admin.ReloadResult, error) {
+	return func(change func(*config.Config)) (api.ReloadResult, error) {
 		conf, err := f.options.Reload()
 		must(f.t, err)
 		change(conf)
@@ -69,7 +69,7 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 	got, err := reload(change)
 	must(t, err)
 	slices.Sort(got.Changed)
-	wantEqual(t, "result", got, admin.ReloadResult{NeedsRestart: []string{"mcmp.tokens_file"}, Changed: []string{"traffic.allowed_directories",
+	wantEqual(t, "result", got, api.ReloadResult{NeedsRestart: []string{"mcmp.tokens_file"}, Changed: []string{"traffic.allowed_directories",
 		"traffic.limits.headers", "upstream.connect_timeout", "upstream.health.remove_after", "upstream.tls.cert_file", "upstream.tls.key_file"}})
 	settings := f.proxy.Settings()
 	must(t, settings.Files.CheckRoot(pages))
@@ -114,7 +114,7 @@ func TestReloadReplacesCredentials(t *testing.T) {
 	for _, changed := range [][]string{{"cluster.secret_file", "mcmp.tokens_file", "admin.tokens_file"}, {}} {
 		got, err := f.reloader.Reload(t.Context())
 		must(t, err)
-		wantEqual(t, "result", got, admin.ReloadResult{Changed: changed, NeedsRestart: []string{}, IgnoredShared: []string{"shared.no_context_status"}})
+		wantEqual(t, "result", got, api.ReloadResult{Changed: changed, NeedsRestart: []string{}, IgnoredShared: []string{"shared.no_context_status"}})
 	}
 	testenv.Eventually(t, "the new secret is reported", func() bool { return slices.Equal(f.replica.Members()[0].Report.Secrets, []string{secret.String()}) })
 	wantEqual(t, "ACME secrets", f.acme.store.Keyring().IDs(), autotls.NewKeyring(secret).IDs())

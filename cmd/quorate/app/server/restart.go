@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/wiring"
@@ -42,9 +42,9 @@ type restarter struct {
 	prepared chan *handover.Successor // Server.Run receives the successor whose configuration is valid
 
 	mu      sync.Mutex
-	last    admin.Restart
-	result  *admin.Restart        // of the restart that Begin has begun; nil until it is known
-	waiting []func(admin.Restart) // see After
+	last    api.Restart
+	result  *api.Restart        // of the restart that Begin has begun; nil until it is known
+	waiting []func(api.Restart) // see After
 }
 
 func newRestarter(s *Server) *restarter {
@@ -53,7 +53,7 @@ func newRestarter(s *Server) *restarter {
 		signals:  make(chan os.Signal, 1),
 		requests: make(chan struct{}, 1),
 		prepared: make(chan *handover.Successor),
-		last:     admin.Restart{State: admin.RestartNone},
+		last:     api.Restart{State: api.RestartNone},
 	}
 }
 
@@ -74,23 +74,23 @@ func (r *restarter) close() {
 }
 
 // Last describes the last restart.
-func (r *restarter) Last() admin.Restart {
+func (r *restarter) Last() api.Restart {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.last
 }
 
 // Describe is like Last, and adds what the restart has left to do.
-func (r *restarter) Describe() admin.Restart {
+func (r *restarter) Describe() api.Restart {
 	last := r.Last()
 	last.Remaining = r.s.old.remaining()
-	if last.State == admin.RestartDone {
+	if last.State == api.RestartDone {
 		last.IgnoredShared = slices.Sorted(maps.Keys(r.s.sharedKeyDrift()))
 	}
 	return last
 }
 
-func (r *restarter) record(restart admin.Restart) {
+func (r *restarter) record(restart api.Restart) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.last = restart
@@ -98,7 +98,7 @@ func (r *restarter) record(restart admin.Restart) {
 
 // After calls f with the result of the most recent restart. If this process does not receive the result,
 // the state is still running.
-func (r *restarter) After(f func(admin.Restart)) {
+func (r *restarter) After(f func(api.Restart)) {
 	r.mu.Lock()
 	result := r.result
 	if result == nil {
@@ -111,7 +111,7 @@ func (r *restarter) After(f func(admin.Restart)) {
 }
 
 // announce passes the result of the current restart to the callers of After.
-func (r *restarter) announce(result admin.Restart) {
+func (r *restarter) announce(result api.Restart) {
 	r.mu.Lock()
 	waiting := r.waiting
 	r.last = result
@@ -124,27 +124,27 @@ func (r *restarter) announce(result admin.Restart) {
 }
 
 // Begin requests a restart, and returns without waiting for it.
-func (r *restarter) Begin() (admin.Restart, error) {
+func (r *restarter) Begin() (api.Restart, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case r.obstacle != nil:
-		return admin.Restart{}, r.obstacle
+		return api.Restart{}, r.obstacle
 	case r.s.stopping.Load():
-		return admin.Restart{}, errors.New("the replica is stopping: start it again once it has stopped")
-	case r.last.State == admin.RestartRunning:
-		return admin.Restart{}, errors.New("another restart is in progress: wait for it")
+		return api.Restart{}, errors.New("the replica is stopping: start it again once it has stopped")
+	case r.last.State == api.RestartRunning:
+		return api.Restart{}, errors.New("another restart is in progress: wait for it")
 	}
-	r.last = admin.Restart{State: admin.RestartRunning, Started: time.Now().UTC()}
+	r.last = api.Restart{State: api.RestartRunning, Started: time.Now().UTC()}
 	r.result = nil
 	r.requests <- struct{}{}
 	return r.last, nil
 }
 
 // fail logs and returns the failure of the current restart.
-func (r *restarter) fail(cause error) admin.Restart {
+func (r *restarter) fail(cause error) api.Restart {
 	r.s.log.Error("restart failed", "error", cause, "advice", "this process keeps running; correct the cause, and restart again")
-	return admin.Restart{State: admin.RestartFailed, Started: r.Last().Started, Error: strings.ReplaceAll(cause.Error(), "\n", "; ")}
+	return api.Restart{State: api.RestartFailed, Started: r.Last().Started, Error: strings.ReplaceAll(cause.Error(), "\n", "; ")}
 }
 
 // Run prepares a successor for each request, until ctx is canceled.
@@ -219,7 +219,7 @@ func (s *Server) checkNothingIsLost() error {
 const failedRestartMemory = time.Hour
 
 // recentFailure returns the last restart if it has failed recently.
-func (r *restarter) recentFailure() (admin.Restart, bool) {
+func (r *restarter) recentFailure() (api.Restart, bool) {
 	last := r.Last()
-	return last, last.State == admin.RestartFailed && time.Since(last.Started) < failedRestartMemory
+	return last, last.State == api.RestartFailed && time.Since(last.Started) < failedRestartMemory
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -27,25 +27,25 @@ func (o operator) backup(ctx context.Context) (func(io.Writer) error, time.Durat
 
 // restore replaces the state with a backup by proposing ordinary commands, in one entry if they fit
 // (docs/decisions/0043-restore.md).
-func (o operator) restore(ctx context.Context, backup io.Reader, by, source string, dry bool) (admin.Restored, error) {
+func (o operator) restore(ctx context.Context, backup io.Reader, by, source string, dry bool) (api.Restored, error) {
 	old, err := raftnode.ReadApplied(backup)
 	if err != nil {
-		return admin.Restored{}, admin.InvalidRequestError{Err: fmt.Errorf("not a backup: %w", err)}
+		return api.Restored{}, api.InvalidRequestError{Err: fmt.Errorf("not a backup: %w", err)}
 	}
 	o.replica.AskPresent(ctx) // a worker may have registered through another replica since its last report
 	now, _, err := o.read(ctx)
 	if err != nil {
-		return admin.Restored{}, err
+		return api.Restored{}, err
 	}
 	if err := checkBackupSupported(now, old.State); err != nil {
-		return admin.Restored{}, admin.InvalidRequestError{Err: err}
+		return api.Restored{}, api.InvalidRequestError{Err: err}
 	}
 	plan := now.PlanRestore(old.State, runningTest(now, o.replica.Members(), o.reachabilityTest(), time.Now()))
 	if plan.Refusal != "" {
-		return admin.Restored{}, &admin.Refused{Detail: plan.Refusal}
+		return api.Restored{}, &api.Refused{Detail: plan.Refusal}
 	}
 	restored := now.PreviewAll(plan.Commands)
-	out := admin.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped,
+	out := api.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped,
 		Diff: sharedsettings.Diff(now, restored, fsm.OrdinaryValues), Impact: o.impact(now, restored)}
 	if dry || len(out.Changes) == 0 {
 		return out, nil
@@ -112,7 +112,7 @@ func checkAccepted(s *fsm.State, entry []fsm.Command) error {
 	for _, c := range entry {
 		if rejection, known := s.Rejection(c.ID); rejection != "" || !known {
 			what := strings.Join(textfmt.NonEmpty(c.Op.String(), string(c.Route), string(c.Context)), " ")
-			return &admin.Refused{Detail: fmt.Sprintf("the backup was restored only in part, because the state changed at the same time (%s: %s). Restore it again",
+			return &api.Refused{Detail: fmt.Sprintf("the backup was restored only in part, because the state changed at the same time (%s: %s). Restore it again",
 				what, cmp.Or(rejection, "the result is unknown"))}
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
@@ -51,18 +51,18 @@ func (s *Server) observeRollouts() rollout.Observation {
 }
 
 // describeRollout describes a rollout of st, with the figures of its current step.
-func (s *Server) describeRollout(st *fsm.State, r *fsm.Rollout) admin.Rollout {
+func (s *Server) describeRollout(st *fsm.State, r *fsm.Rollout) api.Rollout {
 	return stateview.RolloutOf(st, r, s.rollouts.Progress(r))
 }
 
 // describeRolloutWithWarnings adds what the status reports as problems.
-func (s *Server) describeRolloutWithWarnings(st *fsm.State, r *fsm.Rollout) admin.Rollout {
+func (s *Server) describeRolloutWithWarnings(st *fsm.State, r *fsm.Rollout) api.Rollout {
 	out := s.describeRollout(st, r)
 	out.Warnings = clusterstatus.RolloutWarnings(st, s.proxy.Table(), r)
 	return out
 }
 
 // describeRoll describes a rolling deployment, with the judgement of its updated workers.
-func (s *Server) describeRoll(r *fsm.Roll) admin.Roll {
+func (s *Server) describeRoll(r *fsm.Roll) api.Roll {
 	return stateview.RollOf(s.replica.State().State, r, s.rollouts.Verdict(r))
 }

@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deadworkers"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
@@ -63,7 +65,7 @@ type Options struct {
 
 	// Ready is called once all listeners accept connections. If it is nil, a line is logged
 	// instead.
-	Ready func(listening admin.Addresses, workers int)
+	Ready func(listening api.Addresses, workers int)
 }
 
 // Server is one replica: its components and the state they share.
@@ -116,7 +118,7 @@ type Server struct {
 	frozenReadiness, predecessorReadiness atomic.Pointer[[]string]
 	successorAdmission                    atomic.Pointer[handover.Admission] // nil until a successor has taken over
 
-	addresses      admin.Addresses      // listen addresses, except the cluster and gossip ones; see listenAddresses
+	addresses      api.Addresses        // listen addresses, except the cluster and gossip ones; see listenAddresses
 	registry       *prometheus.Registry // see gatherer
 	trafficMetrics *prometheus.Registry // the part of registry that a successor inherits
 	accepting      atomic.Bool          // all listeners accept connections
@@ -132,10 +134,10 @@ type Server struct {
 	expiries       wiring.ExpiryTracker     // guarded by catchUp.mu
 	replaced       atomic.Bool              // a recovery has replaced this replica's cluster
 	diverged       chan raftnode.Divergence // has capacity 1, so that onDivergence does not block
-	lastChange     atomic.Pointer[admin.Change]
+	lastChange     atomic.Pointer[api.Change]
 	lastTransfer   atomic.Pointer[raftnode.Moved] // the last leadership transfer requested through this replica
 	workers        workerView
-	trafficHistory func(context.Context) admin.TrafficHistory // implements GET /api/v1/traffic; see newTrafficHandler
+	trafficHistory func(context.Context) api.TrafficHistory // implements GET /api/v1/traffic; see newTrafficHandler
 	eventLog       *eventlog.Log
 	observations   *observations
 	scrubber       scrub.Scrubber
@@ -338,7 +340,7 @@ func (s *Server) close() {
 
 // listenAddresses returns the addresses of this replica. The advertised cluster addresses can
 // change at run time.
-func (s *Server) listenAddresses() admin.Addresses {
+func (s *Server) listenAddresses() api.Addresses {
 	all := s.addresses
 	if s.gossip != nil {
 		all.Cluster, all.Gossip = s.replica.Address(), s.gossip.Addr()

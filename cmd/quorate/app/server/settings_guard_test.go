@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -30,7 +30,7 @@ func TestChangeOfOutdatedSettingsIsRefused(t *testing.T) {
 	}
 	// Package admin retries after exactly this refusal.
 	err := change(base, 421)
-	if refusal, ok := errors.AsType[*admin.Refused](err); !ok || refusal.Detail != fsm.GuardFailed {
+	if refusal, ok := errors.AsType[*api.Refused](err); !ok || refusal.Detail != fsm.GuardFailed {
 		t.Errorf("the second change of the same settings: %v", err)
 	}
 	if got := s.replica.State().State.Settings().NoContextStatus; got != 410 {

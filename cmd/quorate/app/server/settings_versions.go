@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/fsm"
@@ -37,13 +38,13 @@ func (s *Server) settingsBase(ifIndex string, d fsm.Disclosure) (*fsm.State, uin
 	}
 	index, err := strconv.ParseUint(ifIndex, 10, 64)
 	if err != nil || index == 0 {
-		return nil, 0, admin.InvalidRequestError{Field: "if_index", Err: fmt.Errorf("if_index is %q: must be the index from a dry run", ifIndex)}
+		return nil, 0, api.InvalidRequestError{Field: "if_index", Err: fmt.Errorf("if_index is %q: must be the index from a dry run", ifIndex)}
 	}
 	then, err := s.eventLog.StateAt(now, "if_index", ifIndex)
-	if _, invalid := errors.AsType[admin.InvalidRequestError](err); invalid {
+	if _, invalid := errors.AsType[api.InvalidRequestError](err); invalid {
 		return nil, 0, err
 	} else if err != nil {
-		return nil, 0, &admin.Refused{Detail: fmt.Sprintf("this replica cannot compare with index %d, so repeat the dry run: %v", index, err)}
+		return nil, 0, &api.Refused{Detail: fmt.Sprintf("this replica cannot compare with index %d, so repeat the dry run: %v", index, err)}
 	}
 	before, after := history.RedactAlike(then.State, now.State)
 	diff := sharedsettings.Diff(before, after, d)
@@ -51,7 +52,7 @@ func (s *Server) settingsBase(ifIndex string, d fsm.Disclosure) (*fsm.State, uin
 		diff = "Only secrets can differ."
 	}
 	if diff != "" {
-		refusal := &admin.Refused{Detail: fmt.Sprintf("the shared settings have changed since index %d:\n%s", index, strings.TrimSuffix(diff, "\n"))}
+		refusal := &api.Refused{Detail: fmt.Sprintf("the shared settings have changed since index %d:\n%s", index, strings.TrimSuffix(diff, "\n"))}
 		return nil, 0, endpoint.WithCode(refusal, endpoint.SettingsChanged)
 	}
 	return now.State, now.Index, nil
@@ -64,7 +65,7 @@ func (s *Server) secretsMayDiffer(index uint64, now raftnode.Applied, masked *fs
 		return len(exact.Differences(now.State.Settings())) > 0
 	}
 	events, _ := s.eventLog.Between(index, now.Index)
-	return masked != now.State.Settings() && slices.ContainsFunc(events, func(e admin.Event) bool { return e.Op == fsm.EventSettings && !e.Refused })
+	return masked != now.State.Settings() && slices.ContainsFunc(events, func(e api.Event) bool { return e.Op == fsm.EventSettings && !e.Refused })
 }
 
 // settingsTextAt implements admin.SettingsVersions.TextAt.
@@ -74,7 +75,7 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 		return nil, nil, err
 	}
 	if then.State.ClusterID() == "" {
-		return nil, nil, admin.InvalidRequestError{Field: "revert_to", Err: fmt.Errorf("the cluster did not exist at %s", moment)}
+		return nil, nil, api.InvalidRequestError{Field: "revert_to", Err: fmt.Errorf("the cluster did not exist at %s", moment)}
 	}
 	warnings = then.Warnings
 	was := then.State.Settings().Voters
@@ -87,10 +88,10 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 }
 
 // settingsHistory implements admin.SettingsVersions.History.
-func (s *Server) settingsHistory(limit int, withDiff bool, d fsm.Disclosure) admin.SettingsHistory {
+func (s *Server) settingsHistory(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory {
 	events, whole := s.eventLog.Between(0, s.replica.State().Index)
 	changes, hasMore := s.settingsChangesIn(events, limit, withDiff, d)
-	out := admin.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
+	out := api.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
 	if !whole && !hasMore {
 		out.Start = s.eventLog.HistoryStart()
 	}
@@ -99,15 +100,15 @@ func (s *Server) settingsHistory(limit int, withDiff bool, d fsm.Disclosure) adm
 
 // recentSettingsHistory is like settingsHistory, but does not search the archive, because an open page of the
 // console calls it every second.
-func (s *Server) recentSettingsHistory(limit int, withDiff bool, d fsm.Disclosure) admin.SettingsHistory {
+func (s *Server) recentSettingsHistory(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory {
 	events, whole := s.eventLog.Recent()
 	changes, hasMore := s.settingsChangesIn(events, limit, withDiff, d)
-	return admin.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
+	return api.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
 }
 
 // settingsChangesIn returns the first changes of the settings among events, and whether there are more.
-func (s *Server) settingsChangesIn(events []admin.Event, limit int, withDiff bool, d fsm.Disclosure) (changes []admin.SettingsEntry, hasMore bool) {
-	changes = []admin.SettingsEntry{}
+func (s *Server) settingsChangesIn(events []api.Event, limit int, withDiff bool, d fsm.Disclosure) (changes []api.SettingsEntry, hasMore bool) {
+	changes = []api.SettingsEntry{}
 	for len(events) > 0 {
 		n := 1
 		for n < len(events) && events[n].Index == events[0].Index {

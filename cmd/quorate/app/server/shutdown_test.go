@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/testenv"
@@ -177,7 +177,7 @@ func TestSaturatedPoolIsAProblem(t *testing.T) {
 	s := startBlockingServer(t, "upstream.pool.max_connections=1")
 	s.block()
 	status := s.handleStatus()
-	if !slices.ContainsFunc(status.Problems, func(p admin.Problem) bool {
+	if !slices.ContainsFunc(status.Problems, func(p api.Problem) bool {
 		return p.Code == problem.PoolSaturated && p.Replica == "lb1" && strings.Contains(p.Detail, "worker w1") &&
 			strings.Contains(p.Detail, "upstream.pool.max_connections is 1")
 	}) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
@@ -12,7 +12,7 @@ import (
 )
 
 // handleStatus implements GET /api/v1/status.
-func (s *Server) handleStatus() admin.Status {
+func (s *Server) handleStatus() api.Status {
 	// Peer reports can be a second old, and many entries can be applied in a second, so request
 	// fresh ones.
 	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
@@ -24,7 +24,7 @@ func (s *Server) handleStatus() admin.Status {
 // statusLine returns the first line of `quorate status`.
 func (s *Server) statusLine() string {
 	// The packages' scripts look for the first words.
-	if s.restarts.Last().State == admin.RestartRunning {
+	if s.restarts.Last().State == api.RestartRunning {
 		return restartingStatus
 	}
 	if last, hasFailed := s.restarts.recentFailure(); hasFailed {
@@ -35,7 +35,7 @@ func (s *Server) statusLine() string {
 }
 
 // currentStatus returns the status based on the latest peer reports, without querying the peers.
-func (s *Server) currentStatus() admin.Status {
+func (s *Server) currentStatus() api.Status {
 	status, memory := clusterstatus.BuildAndRemember(s.statusInput())
 	s.lastStatus.Store(&memory)
 	return status
@@ -48,7 +48,7 @@ func (s *Server) statusInput() *clusterstatus.Input {
 		View:     s.workers.view(),
 		State:    s.replica.State().State,
 		Previous: *s.lastStatus.Load(),
-		Self: admin.Self{
+		Self: api.Self{
 			ID:        s.replica.ID(),
 			Name:      s.cfg.Replica.Name,
 			Version:   s.options.Version,
@@ -89,17 +89,17 @@ func (s *Server) statusInput() *clusterstatus.Input {
 }
 
 // statusAt implements GET /api/v1/status for an earlier point in time.
-func (s *Server) statusAt(moment string) (admin.Status, error) {
+func (s *Server) statusAt(moment string) (api.Status, error) {
 	p, err := s.routingAt(moment)
 	if err != nil {
-		return admin.Status{}, err
+		return api.Status{}, err
 	}
 	in := &clusterstatus.PastInput{
 		Past:      p.Past,
 		Moment:    p.moment,
 		Notes:     append(p.warnings, p.Reached),
 		ClusterID: s.replica.ClusterID(),
-		Self:      admin.Self{ID: s.replica.ID(), Name: s.cfg.Replica.Name},
+		Self:      api.Self{ID: s.replica.ID(), Name: s.cfg.Replica.Name},
 		Members:   s.eventLog.MembersAt(s.replica.Members(), p.Instant),
 	}
 	return clusterstatus.BuildPast(in), nil

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -124,7 +124,7 @@ func (s *Server) takeOver(ctx context.Context, t tasks) error {
 		s.floating.Inherit(order.FloatingIPs)
 		s.restarts.record(order.Restart)
 	} else { // it has been killed
-		s.restarts.record(admin.Restart{State: admin.RestartDone, Started: from.start.Restart.Started, PID: os.Getpid(), Version: s.options.Version})
+		s.restarts.record(api.Restart{State: api.RestartDone, Started: from.start.Restart.Started, PID: os.Getpid(), Version: s.options.Version})
 	}
 	s.shareAdmission(s.reloader.running)
 	s.proxy.Resume()

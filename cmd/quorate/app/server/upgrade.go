@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
@@ -71,11 +71,11 @@ func (o operator) awaitRaise(ctx context.Context) (*fsm.State, error) {
 			return s, nil
 		}
 	}
-	return nil, &admin.Refused{Detail: "nothing was changed, because " + clusterstatus.DescribePendingRaise(o.replica.Members())}
+	return nil, &api.Refused{Detail: "nothing was changed, because " + clusterstatus.DescribePendingRaise(o.replica.Members())}
 }
 
 // finalizeUpgrade raises the log schema to the newest version.
-func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q admin.FinalizeRequest) (out admin.Finalized, err error) {
+func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q api.FinalizeRequest) (out api.Finalized, err error) {
 	o.replica.AskPresent(ctx) // a replica may have been downgraded since its last report
 	now, _, err := o.read(ctx)
 	if err != nil {
@@ -85,7 +85,7 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q admi
 		return out, nil
 	}
 	if why := clusterstatus.WhyNotRaise(o.replica.Members(), fsm.SchemaVersion); why != "" {
-		return out, &admin.Refused{Detail: why}
+		return out, &api.Refused{Detail: why}
 	}
 	raise := fsm.Command{Op: fsm.OpSchema, Version: out.To}
 	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{raise}, by, source, q.DryRun)

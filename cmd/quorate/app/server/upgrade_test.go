@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -20,9 +20,9 @@ func TestFinalizationProposesTheNewestSchema(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	s := startBlockingServer(t, "replica.drain_timeout=0s")
-	finalize := func(state *fsm.State, readErr error, dry bool) (admin.Finalized, error) {
+	finalize := func(state *fsm.State, readErr error, dry bool) (api.Finalized, error) {
 		read := func(context.Context) (*fsm.State, time.Duration, error) { return state, 0, readErr }
-		return operator{replica: s.replica, name: "lb1", read: read}.finalizeUpgrade(t.Context(), "ops", "cli:ops", admin.FinalizeRequest{DryRun: dry})
+		return operator{replica: s.replica, name: "lb1", read: read}.finalizeUpgrade(t.Context(), "ops", "cli:ops", api.FinalizeRequest{DryRun: dry})
 	}
 	for _, c := range []struct {
 		from          uint16

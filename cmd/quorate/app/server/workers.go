@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -47,7 +48,7 @@ func (w workerView) addProbe(v clusterstatus.View, r fsm.JVMRoute) {
 }
 
 // list implements GET /api/v1/workers.
-func (w workerView) list() admin.Workers {
+func (w workerView) list() api.Workers {
 	var last clusterstatus.ContextCache
 	if p := w.contexts.Load(); p != nil {
 		last = *p
@@ -83,9 +84,9 @@ func (w workerView) failedFor(c *fsm.Command) []fsm.JVMRoute { return w.view().F
 func (w workerView) reachabilityTest() func(fsm.JVMRoute) bool { return w.view().IsReachable }
 
 // readiness implements GET /api/v1/workers/{route}/ready.
-func (w workerView) readiness(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) admin.Readiness {
+func (w workerView) readiness(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) api.Readiness {
 	waiting, silent := w.replica.AskReady(ctx, raftnode.ReadinessQuery{Route: r, Context: id.Path, Host: id.Host, IfReleased: ifReleased})
-	return admin.Readiness{Route: string(r), Context: string(id.Path), Ready: len(waiting) == 0, Waiting: waiting, Silent: append([]string{}, silent...)}
+	return api.Readiness{Route: string(r), Context: string(id.Path), Ready: len(waiting) == 0, Waiting: waiting, Silent: append([]string{}, silent...)}
 }
 
 // managerInfo returns the runtime information about a worker for the manager page.

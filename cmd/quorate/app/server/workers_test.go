@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -51,7 +52,7 @@ func TestStatusCountsWorkersAndListsCertificates(t *testing.T) {
 		status := f.currentStatus()
 		wantEqual(t, "workers, contexts and applications", []int{status.Workers.Total, status.Workers.Contexts, status.Workers.Applications}, []int{2, 2, 1})
 		wantEqual(t, "certificates", len(status.Certificates), 1)
-		wantEqual(t, "last change", *status.LastChange, admin.Change{Index: f.replica.State().Index, Time: time.UnixMilli(f.state().Time()).UTC(),
+		wantEqual(t, "last change", *status.LastChange, api.Change{Index: f.replica.State().Index, Time: time.UnixMilli(f.state().Time()).UTC(),
 			Op: fsm.EventEnable, Route: "w2", Context: "/shop", Replica: status.LastChange.Replica, Detail: "a"})
 		_, err := f.statusAt("never")
 		wantError(t, err, "never")

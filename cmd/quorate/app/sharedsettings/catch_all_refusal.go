@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -26,7 +26,7 @@ func CheckCatchAll(s *fsm.State, w config.Worker, commands []fsm.Command) error 
 	if sharing == "" {
 		return nil
 	}
-	return &admin.Refused{Detail: sharing + `. Add --alias HOST for each host that it serves, or --alias '*' if it is meant to serve all (API: "hosts": ["*"])`}
+	return &api.Refused{Detail: sharing + `. Add --alias HOST for each host that it serves, or --alias '*' if it is meant to serve all (API: "hosts": ["*"])`}
 }
 
 // CatchAllHazards is like CheckCatchAll for shared.workers in a configuration text, which leads from one state

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -64,7 +64,7 @@ func loadBody(text []byte) (*config.Config, error) {
 	if wrong := conf.WrongBeside(); len(wrong) > 0 {
 		err := InvalidKeyError(config.Errors{List: wrong})
 		if !conf.Given("shared") {
-			return nil, admin.InvalidRequestError{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}
+			return nil, api.InvalidRequestError{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}
 		}
 		if json.Valid(text) {
 			return nil, err
@@ -81,7 +81,7 @@ func invalidBodyError(err error) error {
 	invalid := InvalidKeyError(err)
 	all, _ := errors.AsType[config.Errors](err)
 	if len(all.List) > 1 {
-		invalid = admin.InvalidRequestError{Field: all.List[0].Key, Err: err}
+		invalid = api.InvalidRequestError{Field: all.List[0].Key, Err: err}
 	}
 	if slices.ContainsFunc(all.List, config.Error.IsMaskedSecret) {
 		return endpoint.WithCode(invalid, endpoint.MaskedSecret)
@@ -92,7 +92,7 @@ func invalidBodyError(err error) error {
 // InvalidKeyError converts a configuration error to an InvalidRequestError for its first invalid
 // key.
 func InvalidKeyError(err error) error {
-	bad := admin.InvalidRequestError{Err: err}
+	bad := api.InvalidRequestError{Err: err}
 	if all, ok := errors.AsType[config.Errors](err); ok {
 		first := all.List[0]
 		bad.Field = first.Key

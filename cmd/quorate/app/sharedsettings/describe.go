@@ -5,19 +5,19 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
 // Describe describes the shared settings of a state, with secrets masked.
-func Describe(state *fsm.State, d fsm.Disclosure) []admin.SharedKey {
+func Describe(state *fsm.State, d fsm.Disclosure) []api.SharedKey {
 	settings := state.Settings()
 	hidden := d.Settings(settings)
 	shared := ToConfigWithWorkers(hidden, state)
 	masked := settings.ChangedKeys(hidden)
-	var list []admin.SharedKey
+	var list []api.SharedKey
 	for _, k := range shared.Keys() {
-		list = append(list, admin.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, Takes: k.Takes, Words: k.Words, Meaning: k.Doc,
+		list = append(list, api.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, Takes: k.Takes, Words: k.Words, Meaning: k.Doc,
 			List: k.List, Secrets: slices.Contains(masked, k.Name)})
 	}
 	return list
@@ -29,11 +29,11 @@ type Descriptions struct {
 	sync.Mutex
 	settings *fsm.Settings
 	workers  string
-	lists    map[fsm.Disclosure][]admin.SharedKey
+	lists    map[fsm.Disclosure][]api.SharedKey
 }
 
 // Get returns a copy of the settings list for state, which the caller may modify.
-func (k *Descriptions) Get(state *fsm.State, d fsm.Disclosure) []admin.SharedKey {
+func (k *Descriptions) Get(state *fsm.State, d fsm.Disclosure) []api.SharedKey {
 	var workers strings.Builder
 	for _, w := range SortedWorkers(StaticWorkers(state, state.Settings().DefaultBalancer)) {
 		workers.WriteString(w.String())
@@ -43,7 +43,7 @@ func (k *Descriptions) Get(state *fsm.State, d fsm.Disclosure) []admin.SharedKey
 	if k.settings != state.Settings() || k.workers != workers.String() {
 		k.settings = state.Settings()
 		k.workers = workers.String()
-		k.lists = map[fsm.Disclosure][]admin.SharedKey{}
+		k.lists = map[fsm.Disclosure][]api.SharedKey{}
 	}
 	if k.lists[d] == nil {
 		k.lists[d] = Describe(state, d)

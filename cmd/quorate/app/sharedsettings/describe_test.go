@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 )
@@ -30,7 +30,7 @@ func TestSettingsListMasksSecrets(t *testing.T) {
 	}
 	var shown Descriptions
 	for range 2 { // the second result comes from the cache
-		keys := map[string]admin.SharedKey{}
+		keys := map[string]api.SharedKey{}
 		for _, k := range shown.Get(state, fsm.OrdinaryValues) {
 			keys[k.Key] = k
 		}

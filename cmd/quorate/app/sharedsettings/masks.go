@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -84,7 +84,7 @@ func checkArchivedMasks(then *fsm.State) error {
 }
 
 func maskError(h secretHolder, v secretValue, problem string) error {
-	invalid := admin.InvalidRequestError{Field: h.key, Err: fmt.Errorf("%s: the * in %s %s", h.key, v.name, problem)}
+	invalid := api.InvalidRequestError{Field: h.key, Err: fmt.Errorf("%s: the * in %s %s", h.key, v.name, problem)}
 	return endpoint.WithCode(invalid, endpoint.MaskedSecret)
 }
 

@@ -3,7 +3,7 @@ package sharedsettings
 import (
 	"errors"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -14,7 +14,7 @@ func (b *Bodies) Complete(text []byte) ([]byte, error) {
 		return nil, err
 	}
 	if !conf.Given("shared") {
-		return nil, admin.InvalidRequestError{Field: "shared", Err: errors.New("the shared section is missing or empty, so prune would reset all shared settings")}
+		return nil, api.InvalidRequestError{Field: "shared", Err: errors.New("the shared section is missing or empty, so prune would reset all shared settings")}
 	}
 	return conf.Shared.Text(), nil
 }
@@ -22,7 +22,7 @@ func (b *Bodies) Complete(text []byte) ([]byte, error) {
 // Merge applies the shared section of a configuration to the current settings, and returns the new
 // settings and the changes. The number of voters changes only if the section specifies a number, and
 // never on a standalone replica.
-func (b *Bodies) Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm.Settings, []admin.SettingChange, error) {
+func (b *Bodies) Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm.Settings, []api.SettingChange, error) {
 	conf, err := b.load(section)
 	if err != nil {
 		return nil, nil, err
@@ -47,9 +47,9 @@ func (b *Bodies) Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm
 }
 
 // Changes lists the keys whose values differ.
-func Changes(now, next *fsm.Settings) (changes []admin.SettingChange) {
+func Changes(now, next *fsm.Settings) (changes []api.SettingChange) {
 	for _, d := range settingsDifferences(now, next, fsm.OrdinaryValues) {
-		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})
+		changes = append(changes, api.SettingChange{Key: d.Key, From: d.A, To: d.B})
 	}
 	return changes
 }

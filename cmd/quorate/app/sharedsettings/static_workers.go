@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/zones"
@@ -113,7 +113,7 @@ func SameWorker(a, b config.Worker) bool { return a.String() == b.String() }
 // shared.workers in the configuration text, and the resulting changes. It returns nothing if
 // shared.workers is absent. The "next" argument holds the settings that are applied in the same
 // change.
-func (b *Bodies) PlanStaticWorkers(text []byte, now *fsm.State, next *fsm.Settings) (cmds []fsm.Command, changes []admin.SettingChange, err error) {
+func (b *Bodies) PlanStaticWorkers(text []byte, now *fsm.State, next *fsm.Settings) (cmds []fsm.Command, changes []api.SettingChange, err error) {
 	conf, err := b.load(text)
 	if err != nil || !conf.Given("shared.workers") {
 		return nil, nil, err
@@ -121,7 +121,7 @@ func (b *Bodies) PlanStaticWorkers(text []byte, now *fsm.State, next *fsm.Settin
 	are := StaticWorkers(now, next.DefaultBalancer)
 	wanted := configuredWorkers(conf.Shared.Workers, next.DefaultBalancer)
 	change := func(name, from, to string) {
-		changes = append(changes, admin.SettingChange{Key: "shared.workers[" + name + "]", From: cmp.Or(from, "none"), To: cmp.Or(to, "none")})
+		changes = append(changes, api.SettingChange{Key: "shared.workers[" + name + "]", From: cmp.Or(from, "none"), To: cmp.Or(to, "none")})
 	}
 	for _, w := range SortedWorkers(are) {
 		if _, stays := wanted[w.Name]; !stays {
@@ -159,7 +159,7 @@ func CheckZone(w config.Worker, s *fsm.Settings, key string) error {
 	if w.Zone == "" || len(s.Zones) == 0 || known.Has(w.Zone) {
 		return nil
 	}
-	return admin.InvalidRequestError{Field: key, Err: fmt.Errorf("%s: %s: must be one of the names in shared.zones: %s", key, w.Zone, strings.Join(known.Names(), ", "))}
+	return api.InvalidRequestError{Field: key, Err: fmt.Errorf("%s: %s: must be one of the names in shared.zones: %s", key, w.Zone, strings.Join(known.Names(), ", "))}
 }
 
 // RelatedNodes returns the nodes that can conflict with w: those with its name, its address or another affinity cookie.

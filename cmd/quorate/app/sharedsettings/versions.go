@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -79,7 +79,7 @@ func (r *Recent) Oldest() (*fsm.Settings, uint64) {
 
 // DescribeEntry describes the events of an entry, which are newest first. The summary is empty if none
 // concerns the shared settings. mayBeStatic means that they do only if the workers in them are static.
-func DescribeEntry(events []admin.Event) (entry admin.SettingsEntry, mayBeStatic bool) {
+func DescribeEntry(events []api.Event) (entry api.SettingsEntry, mayBeStatic bool) {
 	var parts []string
 	mayBeStatic = true
 	for _, e := range slices.Backward(events) {
@@ -102,7 +102,7 @@ func DescribeEntry(events []admin.Event) (entry admin.SettingsEntry, mayBeStatic
 			continue
 		}
 		if entry.Index == 0 {
-			entry = admin.SettingsEntry{Index: e.Index, Time: e.Time, Source: e.Source, Reason: e.Reason}
+			entry = api.SettingsEntry{Index: e.Index, Time: e.Time, Source: e.Source, Reason: e.Reason}
 		}
 	}
 	entry.Summary = strings.Join(parts, ", ")

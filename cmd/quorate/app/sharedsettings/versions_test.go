@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -35,29 +35,29 @@ func TestVersionWithoutAnEntryIsUnknown(t *testing.T) {
 }
 
 func TestEntryIsSummarizedByItsChangesToSharedSettings(t *testing.T) {
-	set, drop := admin.Event{Op: fsm.EventConfig, Route: "a"}, admin.Event{Op: fsm.EventDrop, Route: "a"}
+	set, drop := api.Event{Op: fsm.EventConfig, Route: "a"}, api.Event{Op: fsm.EventDrop, Route: "a"}
 	for name, c := range map[string]struct {
 		source      string
-		events      []admin.Event
+		events      []api.Event
 		summary     string
 		mayBeStatic bool
 	}{
-		"formation":    {"system", []admin.Event{set, {Op: fsm.EventForm}}, "cluster formed", false},
-		"settings":     {"cli:ann", []admin.Event{set, {Op: fsm.EventSettings, Detail: `rules ("move")`}}, "rules, worker a set", false},
-		"new worker":   {"console:ann", []admin.Event{set}, "worker a set", true},
-		"moved worker": {"api", []admin.Event{drop, set}, "worker a set", true},
-		"removal":      {"manager", []admin.Event{drop}, "worker a removed", true},
-		"no operator":  {"10.0.0.1", []admin.Event{set, drop}, "", true},
-		"refused":      {"cli:ann", []admin.Event{{Op: fsm.EventSettings, Detail: "rules", Refused: true}}, "", true},
-		"other event":  {"cli:ann", []admin.Event{{Op: "hold", Route: "a"}}, "", true},
+		"formation":    {"system", []api.Event{set, {Op: fsm.EventForm}}, "cluster formed", false},
+		"settings":     {"cli:ann", []api.Event{set, {Op: fsm.EventSettings, Detail: `rules ("move")`}}, "rules, worker a set", false},
+		"new worker":   {"console:ann", []api.Event{set}, "worker a set", true},
+		"moved worker": {"api", []api.Event{drop, set}, "worker a set", true},
+		"removal":      {"manager", []api.Event{drop}, "worker a removed", true},
+		"no operator":  {"10.0.0.1", []api.Event{set, drop}, "", true},
+		"refused":      {"cli:ann", []api.Event{{Op: fsm.EventSettings, Detail: "rules", Refused: true}}, "", true},
+		"other event":  {"cli:ann", []api.Event{{Op: "hold", Route: "a"}}, "", true},
 	} {
-		want := admin.SettingsEntry{Index: 7, Time: time.Unix(100, 0), Source: c.source, Reason: "move", Summary: c.summary}
+		want := api.SettingsEntry{Index: 7, Time: time.Unix(100, 0), Source: c.source, Reason: "move", Summary: c.summary}
 		for i := range c.events {
 			e := &c.events[i]
 			e.Index, e.Time, e.Source, e.Reason = want.Index, want.Time, want.Source, want.Reason
 		}
 		if c.summary == "" {
-			want = admin.SettingsEntry{}
+			want = api.SettingsEntry{}
 		}
 		if got, mayBeStatic := DescribeEntry(c.events); !reflect.DeepEqual(got, want) || mayBeStatic != c.mayBeStatic {
 			t.Errorf("%s: got %+v, %t; want %+v, %t", name, got, mayBeStatic, want, c.mayBeStatic)

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/acmetest"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -100,7 +100,7 @@ func (c *acmeCluster) checkServes(i int, want *x509.Certificate) {
 }
 
 // awaitError waits until the first replica reports an error with the given text for acmeHost.
-func (c *acmeCluster) awaitError(text string) (cert admin.Certificate) {
+func (c *acmeCluster) awaitError(text string) (cert api.Certificate) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the error "+text, func() error {
 		if cert = c.Status(0).Certificates[0]; !strings.Contains(cert.Error, text) {

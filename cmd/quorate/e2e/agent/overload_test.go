@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
@@ -146,7 +146,7 @@ func TestCheckLatencyUnderOverload(t *testing.T) {
 		percentile(busy.sessions.served, 99) >= 2*percentile(calm.sessions.served, 99) || percentile(busy.other.served, 99) >= percentile(calm.other.served, 99)*6/5 {
 		t.Error("the latency or the throughput is out of bounds")
 	}
-	if !slices.ContainsFunc(c.Status(0).Problems, func(p admin.Problem) bool { return p.Code == problem.Overloaded }) {
+	if !slices.ContainsFunc(c.Status(0).Problems, func(p api.Problem) bool { return p.Code == problem.Overloaded }) {
 		t.Errorf("problems: %v", c.Status(0).Problems)
 	}
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -23,15 +23,15 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 	c.StartWorker("w1", "/shop")
 	stale, ctx := c.Replicas[2], t.Context()
 	static := []byte(`{"name": "api", "url": "http://` + e2ekit.FreeAddress(t) + `", "contexts": ["/api"]}`)
-	_, _, err := admin.AddWorker.Call(ctx, stale, admin.AddWorkerRequest{Worker: static})
+	_, _, err := api.AddWorker.Call(ctx, stale, api.AddWorkerRequest{Worker: static})
 	c.Must(err)
 	backup, err := stale.Backup(ctx)
 	c.Must(err)
 
 	c.StopReplica(2)
-	missed := admin.SettingsRequest{Configuration: []byte("shared: {no_context_status: 410, workers: []}")}
+	missed := api.SettingsRequest{Configuration: []byte("shared: {no_context_status: 410, workers: []}")}
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the change", func() error {
-		_, _, err := admin.ChangeSettings.Call(ctx, c.Replicas[0], missed)
+		_, _, err := api.ChangeSettings.Call(ctx, c.Replicas[0], missed)
 		return err
 	})
 	c.KillReplica(0)
@@ -39,45 +39,45 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 	c.StartReplica(2)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the stale replica", func() error { return c.CheckReady(2) })
 
-	worker, application := admin.WorkerIntentRequest{Route: "w1"}, admin.IntentRequest{Context: "/shop"}
-	rollout := admin.RolloutActionRequest{Context: "/shop"}
-	roll := admin.RollKey{Context: "/shop", Run: 1}
+	worker, application := api.WorkerIntentRequest{Route: "w1"}, api.IntentRequest{Context: "/shop"}
+	rollout := api.RolloutActionRequest{Context: "/shop"}
+	roll := api.RollKey{Context: "/shop", Run: 1}
 	unchanged := []byte("shared: {no_context_status: 404}")
 	requests := []endpoint.Request{
-		admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: unchanged}),
-		admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: unchanged, DryRun: true}),
-		admin.RestoreBackup.Request(admin.RestoreRequest{Backup: backup}),
-		admin.RestoreBackup.Request(admin.RestoreRequest{Backup: backup, DryRun: true}),
-		admin.FinalizeUpgrade.Request(admin.FinalizeRequest{}),
-		admin.AddWorker.Request(admin.AddWorkerRequest{Worker: static}),
-		admin.RemoveWorker.Request(admin.RemoveWorkerRequest{Route: "api"}),
-		admin.RemoveWorker.Request(admin.RemoveWorkerRequest{Route: "api", DryRun: true}),
-		admin.DrainWorker.Request(worker),
-		admin.HoldWorker.Request(worker),
-		admin.ReleaseWorker.Request(worker),
-		admin.SetWorkerWeight.Request(admin.WeightRequest{Route: "w1", Percent: new(100)}),
-		admin.DrainApplication.Request(application),
-		admin.HoldApplication.Request(application),
-		admin.ReleaseApplication.Request(application),
-		admin.ForgetOutage.Request(admin.ForgetOutageRequest{Context: "/shop"}),
-		admin.ForgetHosts.Request(admin.ForgetHostsRequest{Hosts: []string{"shop.example"}}),
-		admin.StartRollout.Request(admin.RolloutRequest{Context: "/shop", To: "green"}),
-		admin.PauseRollout.Request(rollout),
-		admin.ResumeRollout.Request(rollout),
-		admin.PromoteRollout.Request(rollout),
-		admin.RollBackRollout.Request(rollout),
-		admin.FinishRollout.Request(rollout),
-		admin.SetLiveVersion.Request(admin.LiveVersionRequest{Context: "/shop", All: true}),
-		admin.StartRoll.Request(admin.RollStartRequest{RollPlan: admin.RollPlan{RollKey: roll}}),
-		admin.UpdateRoll.Request(admin.RollUpdateRequest{RollKey: roll, Failure: "interrupted"}),
-		admin.EndRoll.Request(admin.RollEndRequest{RollKey: roll}),
-		admin.AddToken.Request(admin.AddTokenRequest{Name: "ci", Role: "view"}),
-		admin.RevokeToken.Request(admin.RevokeTokenRequest{Name: "ci"}),
-		admin.RenewCertificate.Request(admin.RenewalRequest{Host: "shop.example"}),
-		admin.RotateAccountKey.Request(endpoint.None{}),
-		admin.RemoveReplica.Request(admin.RemoveReplicaRequest{Replica: "lb1"}),
-		admin.TransferLeadership.Request(admin.TransferRequest{}),
-		admin.MoveFloatingIP.Request(admin.MoveRequest{Address: "192.0.2.10"}),
+		api.ChangeSettings.Request(api.SettingsRequest{Configuration: unchanged}),
+		api.ChangeSettings.Request(api.SettingsRequest{Configuration: unchanged, DryRun: true}),
+		api.RestoreBackup.Request(api.RestoreRequest{Backup: backup}),
+		api.RestoreBackup.Request(api.RestoreRequest{Backup: backup, DryRun: true}),
+		api.FinalizeUpgrade.Request(api.FinalizeRequest{}),
+		api.AddWorker.Request(api.AddWorkerRequest{Worker: static}),
+		api.RemoveWorker.Request(api.RemoveWorkerRequest{Route: "api"}),
+		api.RemoveWorker.Request(api.RemoveWorkerRequest{Route: "api", DryRun: true}),
+		api.DrainWorker.Request(worker),
+		api.HoldWorker.Request(worker),
+		api.ReleaseWorker.Request(worker),
+		api.SetWorkerWeight.Request(api.WeightRequest{Route: "w1", Percent: new(100)}),
+		api.DrainApplication.Request(application),
+		api.HoldApplication.Request(application),
+		api.ReleaseApplication.Request(application),
+		api.ForgetOutage.Request(api.ForgetOutageRequest{Context: "/shop"}),
+		api.ForgetHosts.Request(api.ForgetHostsRequest{Hosts: []string{"shop.example"}}),
+		api.StartRollout.Request(api.RolloutRequest{Context: "/shop", To: "green"}),
+		api.PauseRollout.Request(rollout),
+		api.ResumeRollout.Request(rollout),
+		api.PromoteRollout.Request(rollout),
+		api.RollBackRollout.Request(rollout),
+		api.FinishRollout.Request(rollout),
+		api.SetLiveVersion.Request(api.LiveVersionRequest{Context: "/shop", All: true}),
+		api.StartRoll.Request(api.RollStartRequest{RollPlan: api.RollPlan{RollKey: roll}}),
+		api.UpdateRoll.Request(api.RollUpdateRequest{RollKey: roll, Failure: "interrupted"}),
+		api.EndRoll.Request(api.RollEndRequest{RollKey: roll}),
+		api.AddToken.Request(api.AddTokenRequest{Name: "ci", Role: "view"}),
+		api.RevokeToken.Request(api.RevokeTokenRequest{Name: "ci"}),
+		api.RenewCertificate.Request(api.RenewalRequest{Host: "shop.example"}),
+		api.RotateAccountKey.Request(endpoint.None{}),
+		api.RemoveReplica.Request(api.RemoveReplicaRequest{Replica: "lb1"}),
+		api.TransferLeadership.Request(api.TransferRequest{}),
+		api.MoveFloatingIP.Request(api.MoveRequest{Address: "192.0.2.10"}),
 	}
 	untested := changesThatNeedAQuorum(t, stale)
 	t.Logf("figure: %d requests to %d endpoints", len(requests), len(untested))
@@ -93,7 +93,7 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 	if len(untested) > 0 {
 		t.Errorf("no request for %v", untested)
 	}
-	if _, _, err := admin.ReloadConfiguration.Call(ctx, stale, endpoint.None{}); err != nil {
+	if _, _, err := api.ReloadConfiguration.Call(ctx, stale, endpoint.None{}); err != nil {
 		t.Errorf("a local change: %v", err)
 	}
 }
@@ -107,7 +107,7 @@ func changesThatNeedAQuorum(t *testing.T, r *localcluster.Replica) map[string]bo
 			Local bool `json:"x-quorate-local"`
 		}
 	}
-	if err := r.JSON(t.Context(), admin.GetOpenAPI.Path, &description); err != nil {
+	if err := r.JSON(t.Context(), api.GetOpenAPI.Path, &description); err != nil {
 		t.Fatal(err)
 	}
 	patterns := map[string]bool{}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 )
@@ -64,7 +64,7 @@ func (c tcpCluster) wantOnly(worker string) {
 func (c tcpCluster) awaitOpenConnections(worker string, want int) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the connections of "+worker, func() error {
-		d, _, err := admin.GetWorkerDrain.Call(c.T.Context(), c.Replicas[0], admin.WorkerDrainRequest{Route: worker})
+		d, _, err := api.GetWorkerDrain.Call(c.T.Context(), c.Replicas[0], api.WorkerDrainRequest{Route: worker})
 		if err == nil && (d.InFlight != want || len(d.Unconfirmed) > 0) {
 			return fmt.Errorf("got %+v", d)
 		}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -105,7 +105,7 @@ func TestCheckFloatingIPClientNetwork(t *testing.T) {
 	c.mustRunCLI(0, "config", "apply", file)
 
 	// await waits until both addresses are served, and the status reports exactly the given replicas.
-	await := func(cutOff ...string) (status *admin.Status) {
+	await := func(cutOff ...string) (status *api.Status) {
 		t.Helper()
 		e2ekit.WaitFor(t, e2ekit.Timeout, fmt.Sprint("service without ", cutOff), func() error {
 			for _, address := range addresses {

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -199,7 +199,7 @@ func TestCheckFloatingIPProblems(t *testing.T) {
 	} {
 		e2ekit.WaitFor(t, e2ekit.Timeout, detail, func() error {
 			problems := c.Status(0).Problems
-			if !slices.ContainsFunc(problems, func(p admin.Problem) bool { return p.Code == code && strings.Contains(p.Detail, detail) }) {
+			if !slices.ContainsFunc(problems, func(p api.Problem) bool { return p.Code == code && strings.Contains(p.Detail, detail) }) {
 				return fmt.Errorf("the problems are %s", localcluster.Problems(problems))
 			}
 			return nil

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -119,7 +119,7 @@ func (c *cluster) startWithRequest() (requestID string) {
 	c.StartReplica(0)
 	r := c.Replicas[0]
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the replica to lead", func() error {
-		_, err := r.Do(c.T.Context(), admin.CheckJoined.Request(endpoint.None{}))
+		_, err := r.Do(c.T.Context(), api.CheckJoined.Request(endpoint.None{}))
 		return err
 	})
 	request, err := http.NewRequest(http.MethodGet, "http://"+r.Traffic+"/", nil)
@@ -130,7 +130,7 @@ func (c *cluster) startWithRequest() (requestID string) {
 	c.Must(err)
 	response.Body.Close()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the request to be logged", func() error {
-		found, _, err := admin.SearchRequests.Call(c.T.Context(), r, admin.RequestSearch{})
+		found, _, err := api.SearchRequests.Call(c.T.Context(), r, api.RequestSearch{})
 		if err != nil || len(found.Requests) == 0 {
 			return fmt.Errorf("it is missing: %v", err)
 		}

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -272,7 +272,7 @@ func TestCheckGRPCEjectsUnavailableWorker(t *testing.T) {
 			after := callInTurn(client, 100, url, request)
 			counted := c.Metric(0, "quorate_worker_requests_total", `worker="w2"`, `"5xx"`)
 			t.Logf("figure: ejected after %d calls, of which %d failed and %v were counted as errors; the next 100: %v", calls, failed, counted, after)
-			reported := slices.ContainsFunc(c.Status(0).Problems, func(p admin.Problem) bool {
+			reported := slices.ContainsFunc(c.Status(0).Problems, func(p api.Problem) bool {
 				return p.Code == problem.WorkerOutlier && strings.Contains(p.Detail, "w2")
 			})
 			if !reported || int(counted) != failed || after["failed"] > 0 {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 )
@@ -29,7 +29,7 @@ func applyStatus(c *e2ekit.Cluster, i, status int, reason string) uint64 {
 	if code != 0 {
 		c.T.Fatalf("config apply: exit code %d\n%s%s", code, out, errs)
 	}
-	var did admin.Settings
+	var did api.Settings
 	c.Must(json.Unmarshal([]byte(out), &did))
 	return did.Index
 }
@@ -125,7 +125,7 @@ func TestFollowedEventsSurviveTheLossOfTheirReplica(t *testing.T) {
 			text, err := os.ReadFile(printed)
 			var got []uint64
 			for line := range strings.Lines(string(text)) {
-				var e admin.Event
+				var e api.Event
 				if json.Unmarshal([]byte(line), &e) == nil {
 					got = append(got, e.Index)
 				}

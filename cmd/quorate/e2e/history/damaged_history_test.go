@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/e2ekit"
 )
@@ -50,7 +50,7 @@ func TestAdviceForADamagedHistoryRestoresIt(t *testing.T) {
 	}
 	reported := func() string {
 		problems := c.Status(0).Problems
-		if at := slices.IndexFunc(problems, func(p admin.Problem) bool { return p.Code == problem.HistoryDamaged }); at >= 0 {
+		if at := slices.IndexFunc(problems, func(p api.Problem) bool { return p.Code == problem.HistoryDamaged }); at >= 0 {
 			return problems[at].Detail
 		}
 		return ""

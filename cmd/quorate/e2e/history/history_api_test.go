@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 )
@@ -35,7 +35,7 @@ func TestHistorySurvivesRestart(t *testing.T) {
 	}
 	check := func(when string) {
 		t.Helper()
-		var past admin.History
+		var past api.History
 		ask(fmt.Sprintf("/api/v1/history?about=api&until=%d", after), &past)
 		var did []string
 		for _, h := range past.Events {
@@ -45,10 +45,10 @@ func TestHistorySurvivesRestart(t *testing.T) {
 			t.Errorf("%s: %s", when, got)
 		}
 
-		var changes admin.Changes
+		var changes api.Changes
 		ask(fmt.Sprintf("/api/v1/changes?from=%d&to=%d", before, after), &changes)
 		for _, want := range []struct{ context, detail, by string }{{"/api", "enabled -> stopped", "worker"}, {"", `hold "update"`, "operator"}} {
-			if !slices.ContainsFunc(changes.Changes, func(d admin.Difference) bool {
+			if !slices.ContainsFunc(changes.Changes, func(d api.Difference) bool {
 				return d.Route == "w1" && d.Context == want.context && d.Detail == want.detail && d.Cause != nil && d.Cause.By == want.by
 			}) {
 				t.Errorf("%s: no change %+v in %+v", when, want, changes.Changes)
@@ -56,7 +56,7 @@ func TestHistorySurvivesRestart(t *testing.T) {
 		}
 
 		for at, usable := range map[uint64]int{before: 1, after: 0} {
-			var then admin.Status
+			var then api.Status
 			ask(fmt.Sprintf("/api/v1/status?at=%d", at), &then)
 			if then.At == nil || then.At.Index > at || then.Workers.Total != 1 || then.Workers.Usable != usable {
 				t.Errorf("%s: status at %d: %+v", when, at, then)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
@@ -28,7 +28,7 @@ func awaitObservation(c *e2ekit.Cluster, op string, replicas ...int) {
 	for _, i := range replicas {
 		r := c.Replicas[i]
 		e2ekit.WaitFor(c.T, e2ekit.Timeout, r.Name+" to record "+op, func() error {
-			if !slices.ContainsFunc(recordedEvents(c.T, r.Dir, op), func(e admin.Event) bool { return e.Replica == r.Name }) {
+			if !slices.ContainsFunc(recordedEvents(c.T, r.Dir, op), func(e api.Event) bool { return e.Replica == r.Name }) {
 				return errors.New("it has not")
 			}
 			return nil
@@ -37,10 +37,10 @@ func awaitObservation(c *e2ekit.Cluster, op string, replicas ...int) {
 }
 
 // recordedEvents returns the events with an operation that a data directory has.
-func recordedEvents(t testing.TB, dir, op string) (list []admin.Event) {
+func recordedEvents(t testing.TB, dir, op string) (list []api.Event) {
 	t.Helper()
 	for lines := json.NewDecoder(strings.NewReader(e2ekit.Run(t, "replay", "log", "--op", op, "-o", "json", "--dir", dir))); lines.More(); {
-		var e admin.Event
+		var e api.Event
 		if err := lines.Decode(&e); err != nil {
 			t.Fatal(err)
 		}

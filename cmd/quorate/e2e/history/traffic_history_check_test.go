@@ -8,7 +8,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/test/e2ekit"
 )
 
@@ -29,12 +29,12 @@ func TestCheckTrafficHistoryCoversAllReplicas(t *testing.T) {
 			t.Fatalf("replica %d: %d, %v", i, status, err)
 		}
 	}
-	ask := func(i int) (h admin.TrafficHistory, err error) {
+	ask := func(i int) (h api.TrafficHistory, err error) {
 		ctx, cancel := e2ekit.TimeoutContext()
 		defer cancel()
 		return h, c.Replicas[i].JSON(ctx, "/api/v1/traffic", &h)
 	}
-	sum := func(rates []admin.Rate) (requests int) {
+	sum := func(rates []api.Rate) (requests int) {
 		all := 0.0
 		for _, r := range rates {
 			all += r.Requests * 15

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/childproc"
 	"github.com/quorate/quorate/test/appserver"
@@ -257,7 +257,7 @@ func (k *deployScenario) badCanary(start func()) {
 	defer users.Stop()
 	k.run(0, "rollout", "start", "/shop", "--to", "green", "--no-wait")
 	start()
-	var r admin.Rollout
+	var r api.Rollout
 	waitUntil := func(limit time.Duration, what string, done func() bool) {
 		e2ekit.WaitFor(k.T, limit, what, func() error {
 			if r = k.c.Status(1).Rollouts[0]; !done() {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/appserver"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -52,7 +52,7 @@ func TestCheckTomcatOutlier(t *testing.T) {
 		t.Helper()
 		e2ekit.WaitFor(t, 3*time.Minute, fmt.Sprint(code, " to be ", wanted), func() error {
 			problems := c.Status(1).Problems
-			if slices.ContainsFunc(problems, func(p admin.Problem) bool { return p.Code == code && strings.Contains(p.Detail, "w2") }) != wanted {
+			if slices.ContainsFunc(problems, func(p api.Problem) bool { return p.Code == code && strings.Contains(p.Detail, "w2") }) != wanted {
 				return fmt.Errorf("%+v", problems)
 			}
 			return nil

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/testenv"
@@ -18,7 +18,7 @@ import (
 func TestCheckDescriptionIsValidOpenAPI(t *testing.T) {
 	c := &cluster{Cluster: e2ekit.StartCluster(t)}
 	python := newTools(t, c.url(), "")
-	description, err := c.Do(t.Context(), admin.GetOpenAPI.Request(endpoint.None{}))
+	description, err := c.Do(t.Context(), api.GetOpenAPI.Request(endpoint.None{}))
 	c.Must(err)
 	file := filepath.Join(python.dir, "openapi.json")
 	c.Must(os.WriteFile(file, description, 0o600))
@@ -56,9 +56,9 @@ func drainWithGeneratedClient(t *testing.T, c *cluster, author string) {
 
 	client("drain", "drain", "w2", "kernel update")
 	client("w1=up w2=draining w3=up", "list")
-	list, raw, err := admin.ListWorkers.Call(t.Context(), c, admin.AtRequest{})
+	list, raw, err := api.ListWorkers.Call(t.Context(), c, api.AtRequest{})
 	c.Must(err)
-	if !slices.ContainsFunc(list.Workers, func(w admin.Worker) bool {
+	if !slices.ContainsFunc(list.Workers, func(w api.Worker) bool {
 		return w.Route == "w2" && w.Hold != nil && w.Hold.Reason == "kernel update" && w.Hold.By == author
 	}) {
 		t.Errorf("w2 lacks the drain by %s: %s", author, raw)

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/test/e2ekit"
@@ -37,18 +37,18 @@ func startCluster(t *testing.T, withTokens bool) *cluster {
 	for i := range c.Replicas {
 		c.StartReplica(i)
 	}
-	c.awaitStatus("three healthy voters", func(s admin.Status) bool { return s.Cluster.Healthy && s.Cluster.FailureTolerance == 1 })
+	c.awaitStatus("three healthy voters", func(s api.Status) bool { return s.Cluster.Healthy && s.Cluster.FailureTolerance == 1 })
 	_, balancers := c.Addresses()
 	for _, name := range []string{"w1", "w2", "w3"} {
 		e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop", "/api"}, Balancers: balancers}).Register()
 	}
-	c.awaitStatus("three workers", func(s admin.Status) bool { return s.Workers.Usable == 3 && s.Workers.Contexts == 6 })
+	c.awaitStatus("three workers", func(s api.Status) bool { return s.Workers.Usable == 3 && s.Workers.Contexts == 6 })
 	return c
 }
 
 func (c *cluster) url() string { return "http://" + c.Replicas[0].Admin }
 
-func (c *cluster) descriptionURL() string { return c.url() + admin.GetOpenAPI.Path }
+func (c *cluster) descriptionURL() string { return c.url() + api.GetOpenAPI.Path }
 
 // Do sends a request with the token to the first replica.
 func (c *cluster) Do(ctx context.Context, request endpoint.Request) ([]byte, error) {
@@ -72,10 +72,10 @@ func (c *cluster) Do(ctx context.Context, request endpoint.Request) ([]byte, err
 	return body, err
 }
 
-func (c *cluster) awaitStatus(what string, reached func(admin.Status) bool) {
+func (c *cluster) awaitStatus(what string, reached func(api.Status) bool) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, what, func() error {
-		status, raw, err := admin.GetStatus.Call(c.T.Context(), c, admin.AtRequest{})
+		status, raw, err := api.GetStatus.Call(c.T.Context(), c, api.AtRequest{})
 		if err == nil && !reached(status) {
 			return fmt.Errorf("the status is %s", raw)
 		}

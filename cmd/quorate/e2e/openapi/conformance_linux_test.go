@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/mcmp/client"
@@ -51,8 +51,8 @@ func TestCheckResponsesMatchTheDescription(t *testing.T) {
 	c.Must(c.Replicas[0].Process().Replace(func() (pid int, err error) {
 		python.run("python", "-m", "valid_requests", "restart")
 		e2ekit.WaitFor(t, e2ekit.Timeout, "the restart", func() error {
-			restart, _, err := admin.GetRestart.Call(t.Context(), c, endpoint.None{})
-			if pid = restart.PID; err == nil && restart.State != admin.RestartDone {
+			restart, _, err := api.GetRestart.Call(t.Context(), c, endpoint.None{})
+			if pid = restart.PID; err == nil && restart.State != api.RestartDone {
 				err = fmt.Errorf("%+v", restart)
 			}
 			return err
@@ -60,12 +60,12 @@ func TestCheckResponsesMatchTheDescription(t *testing.T) {
 		return pid, nil
 	}))
 	c.StopReplica(2)
-	c.awaitStatus("a leader among the other replicas", func(s admin.Status) bool {
+	c.awaitStatus("a leader among the other replicas", func(s api.Status) bool {
 		return s.Cluster.Leader != "" && s.Cluster.Leader != c.Replicas[2].Name && s.Cluster.FailureTolerance == 0
 	})
 	python.run("python", "-m", "valid_requests", "read", "shrink")
 	c.KillReplica(1)
-	c.awaitStatus("the loss of quorum", func(s admin.Status) bool { return s.Cluster.Leader == "" })
+	c.awaitStatus("the loss of quorum", func(s api.Status) bool { return s.Cluster.Leader == "" })
 	python.run("python", "-m", "valid_requests", "fail")
 	checkCoverage(t, c, filepath.Join(python.dir, "responses.jsonl"))
 }
@@ -77,14 +77,14 @@ func causeOutage(c *cluster) {
 	worker := e2ekit.NewWorker(c.T, localcluster.WorkerConfig{Name: "gone", Contexts: []string{"/gone"}, Balancers: balancers,
 		Registration: func(cfg *client.Config) { cfg.Hosts[0].Name = "gone.example" }})
 	worker.Register()
-	c.awaitStatus("the fourth worker", func(s admin.Status) bool { return s.Workers.Usable == 4 && s.Workers.Contexts == 7 })
+	c.awaitStatus("the fourth worker", func(s api.Status) bool { return s.Workers.Usable == 4 && s.Workers.Contexts == 7 })
 	worker.Kill()
-	c.awaitStatus("all replicas to lose the worker", func(s admin.Status) bool {
-		return !slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.UnreachableWorkers == 0 })
+	c.awaitStatus("all replicas to lose the worker", func(s api.Status) bool {
+		return !slices.ContainsFunc(s.Replicas, func(r api.Replica) bool { return r.UnreachableWorkers == 0 })
 	})
-	_, _, err := admin.RemoveWorker.Call(c.T.Context(), c, admin.RemoveWorkerRequest{Route: "gone"})
+	_, _, err := api.RemoveWorker.Call(c.T.Context(), c, api.RemoveWorkerRequest{Route: "gone"})
 	c.Must(err)
-	c.awaitStatus("the outage", func(s admin.Status) bool { return len(s.Workers.Outages) == 1 })
+	c.awaitStatus("the outage", func(s api.Status) bool { return len(s.Workers.Outages) == 1 })
 }
 
 // checkCoverage reads the responses that recording.py has recorded. Every operation of the description must
@@ -123,7 +123,7 @@ func checkCoverage(t *testing.T, c *cluster, file string) {
 }
 
 func operationIDs(c *cluster) (ids []string) {
-	text, err := c.Do(c.T.Context(), admin.GetOpenAPI.Request(endpoint.None{}))
+	text, err := c.Do(c.T.Context(), api.GetOpenAPI.Request(endpoint.None{}))
 	c.Must(err)
 	var description struct {
 		Paths map[string]map[string]struct{ OperationID string }

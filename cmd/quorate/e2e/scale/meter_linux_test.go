@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 )
@@ -202,7 +202,7 @@ func (c *scaleCluster) ask(args ...string) string {
 
 // status returns the status of the first replica. It retries, because a request can time out on a
 // busy host.
-func (c *scaleCluster) status() (status *admin.Status) {
+func (c *scaleCluster) status() (status *api.Status) {
 	e2ekit.WaitFor(c.T, 2*e2ekit.Timeout, "the status", func() (err error) {
 		status, err = c.TryStatus(0)
 		return err

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 	"github.com/quorate/quorate/test/scoring"
@@ -163,9 +163,9 @@ func (st *sharedStorage) stall(s *shop, lasts time.Duration) {
 	for _, w := range s.workers {
 		w.tomcat.Do("load 90")
 	}
-	change := admin.WeightRequest{Route: s.workers[0].route, Percent: new(90)}
+	change := api.WeightRequest{Route: s.workers[0].route, Percent: new(90)}
 	s.inEachCluster(func(c *cluster) error {
-		_, _, err := admin.SetWorkerWeight.Call(ctx, c.Replicas[leaders[c]], change)
+		_, _, err := api.SetWorkerWeight.Call(ctx, c.Replicas[leaders[c]], change)
 		if err == nil {
 			return fmt.Errorf("%s has made a change despite the stall", c.name)
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/sitenet"
@@ -103,9 +103,9 @@ func moveLeaderTo(t *testing.T, c *sitenet.Cluster, site sitenet.Site) {
 // awaitCommit changes a shared setting through r, which needs a quorum.
 func awaitCommit(t *testing.T, r *localcluster.Replica, value int) {
 	t.Helper()
-	change := admin.SettingsRequest{Configuration: fmt.Appendf(nil, "shared: {limits: {workers: %d}}", value)}
+	change := api.SettingsRequest{Configuration: fmt.Appendf(nil, "shared: {limits: {workers: %d}}", value)}
 	e2ekit.WaitFor(t, sitetest.MaxRecovery, "a change through "+r.Name, func() error {
-		_, _, err := admin.ChangeSettings.Call(t.Context(), r, change)
+		_, _, err := api.ChangeSettings.Call(t.Context(), r, change)
 		return err
 	})
 }

@@ -15,13 +15,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"go.etcd.io/bbolt"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/buildcache"
 	"github.com/quorate/quorate/test/e2ekit"
-	"go.etcd.io/bbolt"
 )
 
 // newCluster prepares a cluster that keeps the history, however old it is, and the workers, which no longer run.
@@ -281,7 +282,7 @@ func verifyArchive(t *testing.T, dir string) int {
 func parseEvents(t *testing.T, output string) (lines []string) {
 	t.Helper()
 	for line := range strings.Lines(output) {
-		var e admin.Event
+		var e api.Event
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatalf("%v: %s", err, line)
 		}
@@ -296,7 +297,7 @@ func checkObservations(t *testing.T, dir string, wasKilled bool) int {
 	t.Helper()
 	reader := observation.NewReader(dir)
 	events := slices.Collect(reader.Events(time.Time{}, time.Time{}))
-	if !slices.ContainsFunc(events, func(e admin.Event) bool { return e.Op == "LOST" && e.Route == "pay-1" }) {
+	if !slices.ContainsFunc(events, func(e api.Event) bool { return e.Op == "LOST" && e.Route == "pay-1" }) {
 		t.Errorf("the observations lack the loss of pay-1: %+v", events)
 	}
 	var requests uint64

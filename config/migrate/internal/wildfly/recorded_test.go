@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/test/migratetest"
 )
@@ -18,7 +18,7 @@ func convertStandalone(t *testing.T, replacements ...string) *migrate.Result {
 }
 
 // statusOf returns the status of a request, assuming that a worker serves every path.
-func statusOf(why admin.Why) string {
+func statusOf(why api.Why) string {
 	if why.NoContext {
 		return "200"
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -101,7 +101,7 @@ func (d *Deployment) advice(failure error) (text string) {
 		}
 		return text + d.offerOutage(failure, d.rollCommand())
 	}
-	inService := namesOf(slices.DeleteFunc(d.inStage(admin.RollUpdated), func(w *worker) bool { return w.reason != "" }))
+	inService := namesOf(slices.DeleteFunc(d.inStage(api.RollUpdated), func(w *worker) bool { return w.reason != "" }))
 	if inService != nil && errors.Is(failure, errHarm) {
 		text = "Still in service with the new version: " + textfmt.Some(inService, 10) + ".\n"
 	} else if inService != nil {

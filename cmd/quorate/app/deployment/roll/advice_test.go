@@ -9,9 +9,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // waysOut returns the alternatives that advice offers. Each is a list of commands.
@@ -62,7 +63,7 @@ func (c *fakeCluster) execute(t *testing.T, command string) {
 			c.updated = nil
 		}
 		_, err = d.Run(t.Context())
-		if slices.ContainsFunc(c.workers, func(w admin.Worker) bool { return !slices.Contains(c.updated, w.Route) }) {
+		if slices.ContainsFunc(c.workers, func(w api.Worker) bool { return !slices.Contains(c.updated, w.Route) }) {
 			t.Errorf("%s: only %q are updated", command, c.updated)
 		}
 	default:
@@ -76,12 +77,12 @@ func (c *fakeCluster) execute(t *testing.T, command string) {
 // repair corrects the faults of all scenarios.
 func (c *fakeCluster) repair() {
 	c.drainTime = 0
-	c.onUpdate, c.holdErr, c.verdict = nil, nil, admin.RollVerdict{Judged: true}
-	maps.DeleteFunc(c.holds, func(_ string, h admin.Hold) bool { return h.Reason == "repair" })
+	c.onUpdate, c.holdErr, c.verdict = nil, nil, api.RollVerdict{Judged: true}
+	maps.DeleteFunc(c.holds, func(_ string, h api.Hold) bool { return h.Reason == "repair" })
 	for i := range c.workers {
 		w := &c.workers[i]
 		w.Load, w.Contexts[0].Health = 1, nil
-		w.Contexts = slices.DeleteFunc(w.Contexts, func(x admin.Context) bool { return x.Path == "/api" })
+		w.Contexts = slices.DeleteFunc(w.Contexts, func(x api.Context) bool { return x.Path == "/api" })
 	}
 }
 
@@ -128,8 +129,8 @@ func TestAdviceOffersOnlyWhatCanHelp(t *testing.T) {
 		goBack = "To go back or deploy a correction, give your script that version\n"
 	)
 	judge := func(d *Deployment) {
-		d.workers["w1"].Stage, d.verdict.Harm = admin.RollUpdated, "it fails"
-		d.workers["w2"].Stage, d.workers["w2"].reason = admin.RollUpdated, ownDrain.Reason
+		d.workers["w1"].Stage, d.verdict.Harm = api.RollUpdated, "it fails"
+		d.workers["w2"].Stage, d.workers["w2"].reason = api.RollUpdated, ownDrain.Reason
 	}
 	commands := regexp.MustCompile(": `.*`")
 	for name, test := range map[string]struct {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -13,7 +13,7 @@ import (
 
 // selectBalancers determines the balancer of the deployment, and finds the record of an earlier run in it. Only
 // a list of workers, or an earlier run that this one continues, can span several balancers.
-func (d *Deployment) selectBalancers(s *snapshot, rolls []admin.Roll, continues bool) error {
+func (d *Deployment) selectBalancers(s *snapshot, rolls []api.Roll, continues bool) error {
 	d.balancers, d.earlier = textfmt.NonEmpty(fsm.Lower(d.Balancer)), nil
 	selected, _ := d.selectFrom(s) // addWorkers reports an ambiguous site
 	if d.Balancer == "" {
@@ -49,7 +49,7 @@ func (d *Deployment) selectBalancers(s *snapshot, rolls []admin.Roll, continues 
 }
 
 // findRecords returns the records of the application that can be in one of the balancers, or all if none is given.
-func (d *Deployment) findRecords(s *snapshot, rolls []admin.Roll, balancers []string) (found []admin.Roll) {
+func (d *Deployment) findRecords(s *snapshot, rolls []api.Roll, balancers []string) (found []api.Roll) {
 	isWanted := func(name string) bool { return slices.Contains(balancers, name) }
 	for _, r := range rolls {
 		known := recordedBalancers(s, r)
@@ -59,7 +59,7 @@ func (d *Deployment) findRecords(s *snapshot, rolls []admin.Roll, balancers []st
 		if len(balancers) > 0 && len(known) > 0 && !slices.ContainsFunc(known, isWanted) {
 			continue
 		}
-		if slices.ContainsFunc(r.Workers, func(w admin.RollWorker) bool { return d.isSameApplication(r.ID(), w.Route, s) }) {
+		if slices.ContainsFunc(r.Workers, func(w api.RollWorker) bool { return d.isSameApplication(r.ID(), w.Route, s) }) {
 			found = append(found, r)
 		}
 	}
@@ -67,7 +67,7 @@ func (d *Deployment) findRecords(s *snapshot, rolls []admin.Roll, balancers []st
 }
 
 // recordedBalancers returns the sorted balancers of records. For one that names none, those of its workers count.
-func recordedBalancers(s *snapshot, records ...admin.Roll) (names []string) {
+func recordedBalancers(s *snapshot, records ...api.Roll) (names []string) {
 	for _, r := range records {
 		if r.Balancer != "" {
 			names = append(names, r.Balancer)
@@ -83,7 +83,7 @@ func recordedBalancers(s *snapshot, records ...admin.Roll) (names []string) {
 	return slices.Compact(names)
 }
 
-func balancersOf(workers []*admin.Worker) (names []string) {
+func balancersOf(workers []*api.Worker) (names []string) {
 	for _, w := range workers {
 		names = append(names, w.Balancer)
 	}
@@ -93,7 +93,7 @@ func balancersOf(workers []*admin.Worker) (names []string) {
 
 // balancersWithApplication returns the balancers in which the selector alone matches a worker.
 func (d *Deployment) balancersWithApplication(s *snapshot) []string {
-	var workers []*admin.Worker
+	var workers []*api.Worker
 	for _, w := range s.byName {
 		if len(d.Application.Receivers(deploymentsAt(d.path(), w))) > 0 {
 			workers = append(workers, w)
@@ -103,7 +103,7 @@ func (d *Deployment) balancersWithApplication(s *snapshot) []string {
 }
 
 // isInBalancer reports whether w, which is nil if it is not registered, can be in a balancer of the deployment.
-func (d *Deployment) isInBalancer(w *admin.Worker) bool {
+func (d *Deployment) isInBalancer(w *api.Worker) bool {
 	return w == nil || len(d.balancers) == 0 || slices.Contains(d.balancers, d.homeOf(w))
 }
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -92,8 +92,8 @@ func (d *Deployment) drain(ctx context.Context, s *snapshot, w *worker, patient 
 		return err
 	}
 	w.began = time.Now()
-	if w.Stage != admin.RollPending {
-		w.served = s.servicesOf(d.targetOf(w), func(x *admin.Worker, c *admin.Context) bool {
+	if w.Stage != api.RollPending {
+		w.served = s.servicesOf(d.targetOf(w), func(x *api.Worker, c *api.Context) bool {
 			return fault(x, c) == "" && (d.OnlyContext || c.Hold == nil) && !c.NotLive
 		})
 		return d.changeIfPresent(ctx, w, Drain)
@@ -107,7 +107,7 @@ func (d *Deployment) drain(ctx context.Context, s *snapshot, w *worker, patient 
 	if w.reason == "" {
 		return err
 	}
-	return cmp.Or(err, d.setStage(ctx, admin.RollDraining, w)) // also if the drain is uncertain
+	return cmp.Or(err, d.setStage(ctx, api.RollDraining, w)) // also if the drain is uncertain
 }
 
 // changeIfPresent turns the drain of a worker into a hold or the reverse, unless the worker is not registered.
@@ -155,7 +155,7 @@ func (d *Deployment) updateBatch(ctx context.Context, batch []*worker) error {
 			return err
 		}
 	}
-	if err := d.setStage(ctx, admin.RollUpdating, batch...); err != nil {
+	if err := d.setStage(ctx, api.RollUpdating, batch...); err != nil {
 		return err
 	}
 	var started []*worker
@@ -242,7 +242,7 @@ func (d *Deployment) finish(ctx context.Context, w *worker, deadline time.Time) 
 	if err := d.release(ctx, w); err != nil {
 		return err
 	}
-	if err := d.setStage(ctx, admin.RollUpdated, w); err != nil {
+	if err := d.setStage(ctx, api.RollUpdated, w); err != nil {
 		return err
 	}
 	return d.Output.Updated(w.Route, time.Since(w.began), note)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // allSteps are those of a deployment to w1 alone.
@@ -26,8 +26,8 @@ func rollFirst(ctx context.Context, d *Deployment) error {
 }
 
 var (
-	ownDrain     = admin.Hold{Mode: "drain", Reason: "workers roll of /shop"}
-	operatorHold = admin.Hold{Mode: "hold", By: "ann", Reason: "heap dump"}
+	ownDrain     = api.Hold{Mode: "drain", Reason: "workers roll of /shop"}
+	operatorHold = api.Hold{Mode: "hold", By: "ann", Reason: "heap dump"}
 )
 
 const (
@@ -73,7 +73,7 @@ func TestWorkerIsLeftAloneOnceAnOperatorHasChangedIt(t *testing.T) {
 		})
 	}
 	runTraced(t, "held without a reason before its turn", func(t *testing.T, c *tracedCluster, d *Deployment) {
-		c.during["start"] = func() { c.holds["w1"] = admin.Hold{Mode: "hold"} }
+		c.during["start"] = func() { c.holds["w1"] = api.Hold{Mode: "hold"} }
 		c.wantSteps(t, rollFirst(t.Context(), d), disturbedText, "start", "end")
 	})
 }
@@ -92,7 +92,7 @@ func TestDeploymentClaimsOnlyADrainThatMayHaveBeenApplied(t *testing.T) {
 	} {
 		runTraced(t, name, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			c.errs["drain w1"] = test.err
-			w := &worker{RollWorker: admin.RollWorker{Route: "w1"}, reason: test.before}
+			w := &worker{RollWorker: api.RollWorker{Route: "w1"}, reason: test.before}
 			if err := d.withdraw(t.Context(), w, Change{DryRun: test.isDryRun}); err != test.err || w.reason != test.want {
 				t.Errorf("got %v and the reason %q", err, w.reason)
 			}
@@ -206,7 +206,7 @@ func TestResumedWorkerMustRestoreOnlyWhatItWouldServe(t *testing.T) {
 			c.add("w1", "/shop", "/stopped", "/api")
 			contexts := c.worker("w1").Contexts
 			contexts[0].Hold, contexts[1].Status = &ownDrain, "STOPPED"
-			c.record(admin.RollDraining).OnlyContext = onlyContext
+			c.record(api.RollDraining).OnlyContext = onlyContext
 			c.holds["w1"], d.Resume, d.OnlyContext = ownDrain, true, onlyContext
 			s := mustPlan(t, d)
 			w := d.workers["w1"]

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 )
 
@@ -72,18 +72,18 @@ var (
 
 // A Cluster is what a deployment acts on. The methods that change it retry after transient errors.
 type Cluster interface {
-	Workers(context.Context) (admin.Workers, error)
+	Workers(context.Context) (api.Workers, error)
 	// Holds lists all drains and holds, including those of workers and contexts that are not registered.
-	Holds(context.Context) ([]admin.Intent, error)
+	Holds(context.Context) ([]api.Intent, error)
 	// HoldOf returns the drain or hold of a target, or nil. It retries after transient errors.
-	HoldOf(context.Context, Target) (*admin.Hold, error)
+	HoldOf(context.Context, Target) (*api.Hold, error)
 	Change(context.Context, Change) error
 
 	// Rolls lists the records. The methods after it are called only if the cluster can store them.
-	Rolls(context.Context) (admin.Rolls, error)
-	StartRoll(context.Context, admin.RollStartRequest) error
-	UpdateRoll(context.Context, admin.RollUpdateRequest) error
-	EndRoll(context.Context, admin.RollEndRequest) error
+	Rolls(context.Context) (api.Rolls, error)
+	StartRoll(context.Context, api.RollStartRequest) error
+	UpdateRoll(context.Context, api.RollUpdateRequest) error
+	EndRoll(context.Context, api.RollEndRequest) error
 
 	// The remaining methods run while another goroutine calls those above.
 
@@ -92,7 +92,7 @@ type Cluster interface {
 	// AwaitRequests waits until a held target has no requests in flight.
 	AwaitRequests(context.Context, Target) error
 	// Update runs the operator's command for a worker. Several calls can run at the same time.
-	Update(context.Context, admin.RollWorker) error
+	Update(context.Context, api.RollWorker) error
 	// AwaitReady waits until the application is healthy on drained workers, and returns those on which it is.
 	// The aliases, by worker, select the application on a worker that has several sites at its path.
 	AwaitReady(ctx context.Context, workers []string, aliases map[string]string, timeout time.Duration) ([]string, error)

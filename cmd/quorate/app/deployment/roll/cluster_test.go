@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/syncutil"
@@ -22,11 +22,11 @@ const drainTime = 10 * time.Minute
 // A fakeCluster has workers of /shop, and records what a deployment does to them. It needs a synctest bubble.
 type fakeCluster struct {
 	mu        sync.Mutex
-	workers   []admin.Worker
-	holds     map[string]admin.Hold
-	rolls     admin.Rolls
-	rollouts  []admin.Rollout
-	verdict   admin.RollVerdict
+	workers   []api.Worker
+	holds     map[string]api.Hold
+	rolls     api.Rolls
+	rollouts  []api.Rollout
+	verdict   api.RollVerdict
 	onUpdate  func(worker string) error // is called with the lock
 	holdErr   error                     // the error of HoldOf
 	drainTime time.Duration
@@ -35,7 +35,7 @@ type fakeCluster struct {
 }
 
 func newFakeCluster(names ...string) *fakeCluster {
-	c := &fakeCluster{drainTime: drainTime, holds: map[string]admin.Hold{}, verdict: admin.RollVerdict{Judged: true}}
+	c := &fakeCluster{drainTime: drainTime, holds: map[string]api.Hold{}, verdict: api.RollVerdict{Judged: true}}
 	for _, name := range names {
 		c.add(name, "/shop")
 	}
@@ -43,15 +43,15 @@ func newFakeCluster(names ...string) *fakeCluster {
 }
 
 func (c *fakeCluster) add(name string, paths ...string) {
-	w := admin.Worker{Route: name, Host: name, Port: 8009}
+	w := api.Worker{Route: name, Host: name, Port: 8009}
 	for _, path := range paths {
-		w.Contexts = append(w.Contexts, admin.Context{Path: path, Aliases: []string{"localhost"}, Status: enabled})
+		w.Contexts = append(w.Contexts, api.Context{Path: path, Aliases: []string{"localhost"}, Status: enabled})
 	}
 	c.workers = append(c.workers, w)
 }
 
-func (c *fakeCluster) worker(name string) *admin.Worker {
-	return &c.workers[slices.IndexFunc(c.workers, func(w admin.Worker) bool { return w.Route == name })]
+func (c *fakeCluster) worker(name string) *api.Worker {
+	return &c.workers[slices.IndexFunc(c.workers, func(w api.Worker) bool { return w.Route == name })]
 }
 
 // after changes the cluster at a later time.
@@ -113,7 +113,7 @@ func (c *fakeCluster) Printf(format string, args ...any) {
 
 func (c *fakeCluster) Updated(string, time.Duration, string) error { return nil }
 
-func (c *fakeCluster) Workers(context.Context) (list admin.Workers, err error) {
+func (c *fakeCluster) Workers(context.Context) (list api.Workers, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, w := range c.workers {
@@ -136,7 +136,7 @@ func (c *fakeCluster) Workers(context.Context) (list admin.Workers, err error) {
 }
 
 // obstaclesOf returns the obstacles that a replica reports for a context with these other fields.
-func obstaclesOf(w *admin.Worker, c *admin.Context) eligibility.Obstacles {
+func obstaclesOf(w *api.Worker, c *api.Context) eligibility.Obstacles {
 	o := eligibility.Down.If(w.Load < 0) |
 		eligibility.Stopped.If(c.Status == "STOPPED") |
 		eligibility.Disabled.If(c.Status == "DISABLED") |
@@ -150,16 +150,16 @@ func obstaclesOf(w *admin.Worker, c *admin.Context) eligibility.Obstacles {
 	return o
 }
 
-func (c *fakeCluster) Holds(context.Context) (list []admin.Intent, err error) {
+func (c *fakeCluster) Holds(context.Context) (list []api.Intent, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, h := range c.holds {
-		list = append(list, admin.Intent{Route: name, Hold: h})
+		list = append(list, api.Intent{Route: name, Hold: h})
 	}
 	return list, nil
 }
 
-func (c *fakeCluster) HoldOf(_ context.Context, t Target) (*admin.Hold, error) {
+func (c *fakeCluster) HoldOf(_ context.Context, t Target) (*api.Hold, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.holdErr != nil {
@@ -187,15 +187,15 @@ func (c *fakeCluster) Change(_ context.Context, change Change) error {
 	case change.Action == Release:
 		delete(c.holds, change.Worker)
 	default:
-		c.holds[change.Worker] = admin.Hold{Mode: [...]string{Drain: "drain", Hold: "hold"}[change.Action], Reason: change.Reason}
+		c.holds[change.Worker] = api.Hold{Mode: [...]string{Drain: "drain", Hold: "hold"}[change.Action], Reason: change.Reason}
 	}
 	return nil
 }
 
-func (c *fakeCluster) Rolls(context.Context) (admin.Rolls, error) {
+func (c *fakeCluster) Rolls(context.Context) (api.Rolls, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var list admin.Rolls
+	var list api.Rolls
 	for _, r := range c.rolls.Rolls {
 		r.RollVerdict, r.Workers = c.verdict, slices.Clone(r.Workers)
 		list.Rolls = append(list.Rolls, r)
@@ -203,25 +203,25 @@ func (c *fakeCluster) Rolls(context.Context) (admin.Rolls, error) {
 	return list, nil
 }
 
-func (c *fakeCluster) StartRoll(ctx context.Context, q admin.RollStartRequest) error {
+func (c *fakeCluster) StartRoll(ctx context.Context, q api.RollStartRequest) error {
 	c.mu.Lock()
-	c.rolls.Rolls = []admin.Roll{{RollPlan: q.RollPlan}}
+	c.rolls.Rolls = []api.Roll{{RollPlan: q.RollPlan}}
 	c.mu.Unlock()
-	return c.UpdateRoll(ctx, admin.RollUpdateRequest{RollKey: q.RollKey, Workers: q.Workers})
+	return c.UpdateRoll(ctx, api.RollUpdateRequest{RollKey: q.RollKey, Workers: q.Workers})
 }
 
-func (c *fakeCluster) UpdateRoll(_ context.Context, q admin.RollUpdateRequest) error {
+func (c *fakeCluster) UpdateRoll(_ context.Context, q api.RollUpdateRequest) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := &c.rolls.Rolls[0]
 	r.Failure, r.Since = q.Failure, time.Now()
 	for _, w := range q.Workers {
-		r.Workers = append(slices.DeleteFunc(r.Workers, func(old admin.RollWorker) bool { return old.Route == w.Route }), w.RollWorker)
+		r.Workers = append(slices.DeleteFunc(r.Workers, func(old api.RollWorker) bool { return old.Route == w.Route }), w.RollWorker)
 	}
 	return nil
 }
 
-func (c *fakeCluster) EndRoll(context.Context, admin.RollEndRequest) error {
+func (c *fakeCluster) EndRoll(context.Context, api.RollEndRequest) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rolls.Rolls = nil
@@ -234,7 +234,7 @@ func (c *fakeCluster) AwaitDrain(ctx context.Context, _ Target, began time.Time)
 
 func (c *fakeCluster) AwaitRequests(context.Context, Target) error { return nil }
 
-func (c *fakeCluster) Update(_ context.Context, w admin.RollWorker) error {
+func (c *fakeCluster) Update(_ context.Context, w api.RollWorker) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.updated = append(c.updated, w.Route)

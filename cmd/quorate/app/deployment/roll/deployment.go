@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -22,20 +22,20 @@ type Deployment struct {
 	Output     Output
 
 	run       int64
-	earlier   *admin.Roll // the record that this run replaces, or nil
+	earlier   *api.Roll // the record that this run replaces, or nil
 	workers   map[string]*worker
-	balancers []string          // those whose workers take part; see selectBalancers
-	source    string            // the balancer that the workers leave for ToBalancer, or ""
-	hosts     map[string]bool   // see isOfSameSite
-	shortage  string            // the result of findShortage at the last poll
-	verdict   admin.RollVerdict // the latest judgement
+	balancers []string        // those whose workers take part; see selectBalancers
+	source    string          // the balancer that the workers leave for ToBalancer, or ""
+	hosts     map[string]bool // see isOfSameSite
+	shortage  string          // the result of findShortage at the last poll
+	verdict   api.RollVerdict // the latest judgement
 }
 
 // A Result describes a deployment that is complete.
 type Result struct {
 	Updated int // the number of workers that this run has updated, or judged again
 	// Requests describes the requests to the new version. It is nil if they were not judged.
-	Requests *admin.RolloutVersion
+	Requests *api.RolloutVersion
 }
 
 // Preview returns the workers that Run would update, in order. It sends the dry run of their drains, which
@@ -54,7 +54,7 @@ func (d *Deployment) Preview(ctx context.Context) ([]string, error) {
 	}
 	queue, expectsMore := d.queue(s), len(d.drainedAfterHarm()) > 0
 	for _, w := range queue {
-		if w.Stage == admin.RollPending {
+		if w.Stage == api.RollPending {
 			err = d.drainKeeping(ctx, s, w, Change{DryRun: true})
 		} else {
 			err = d.Cluster.Change(ctx, Change{Action: Release, Target: d.targetOf(w), DryRun: true})
@@ -97,7 +97,7 @@ func (d *Deployment) Run(ctx context.Context) (result Result, err error) {
 
 // drainedAfterHarm returns the updated workers that are out of service.
 func (d *Deployment) drainedAfterHarm() []*worker {
-	return slices.DeleteFunc(d.withdrawn(), func(w *worker) bool { return w.Stage != admin.RollUpdated })
+	return slices.DeleteFunc(d.withdrawn(), func(w *worker) bool { return w.Stage != api.RollUpdated })
 }
 
 // judgeAgain watches the workers that an earlier run has updated, because each run starts without
@@ -110,7 +110,7 @@ func (d *Deployment) judgeAgain(ctx context.Context) (released int, err error) {
 		d.Output.Printf("%s is back in service without another update, because the command and its archives are unchanged.", w.Route)
 		released++
 	}
-	if len(d.inStage(admin.RollUpdated)) == 0 {
+	if len(d.inStage(api.RollUpdated)) == 0 {
 		return 0, nil
 	}
 	return released, d.awaitEvidence(ctx, true)
@@ -143,7 +143,7 @@ func (d *Deployment) updateAll(ctx context.Context) (updated int, err error) {
 			return updated, err
 		}
 	}
-	if absent := namesOf(d.inStage(admin.RollPending)); absent != nil {
+	if absent := namesOf(d.inStage(api.RollPending)); absent != nil {
 		return updated, fmt.Errorf("not registered any more, and therefore not updated: %s", textfmt.Some(absent, 10))
 	}
 	return updated, nil
@@ -162,7 +162,7 @@ func (d *Deployment) refresh(ctx context.Context) (*snapshot, error) {
 	for _, w := range added {
 		d.Output.Printf("%s has registered during the deployment, and is updated too.", w.Route)
 	}
-	return s, d.setStage(ctx, admin.RollPending, added...)
+	return s, d.setStage(ctx, api.RollPending, added...)
 }
 
 // cleanupTime limits the changes after a failure, which must also work after an interrupt.
@@ -211,7 +211,7 @@ func isAnyOf(err error, kinds ...error) bool {
 // hasWorkingUpdate reports whether an updated worker is known to serve the application.
 func (d *Deployment) hasWorkingUpdate(ctx context.Context) bool {
 	s, err := d.snapshot(ctx)
-	return err == nil && d.countServing(s, admin.RollUpdated) > 0
+	return err == nil && d.countServing(s, api.RollUpdated) > 0
 }
 
 // countServing returns the number of workers in a stage that serve the application.
@@ -226,11 +226,11 @@ func (d *Deployment) countServing(s *snapshot, stage string) (n int) {
 
 // releaseUntouched returns the drained workers that still have the old version to service.
 func (d *Deployment) releaseUntouched(ctx context.Context) {
-	for _, w := range d.inStage(admin.RollDraining) {
+	for _, w := range d.inStage(api.RollDraining) {
 		err := d.release(ctx, w)
 		if err == nil {
 			d.Output.Printf("%s is back in service with the old version.", w.Route)
-			err = d.setStage(ctx, admin.RollPending, w)
+			err = d.setStage(ctx, api.RollPending, w)
 		}
 		if err != nil {
 			d.Output.Printf("Warning: failed to release %v.", err)
@@ -241,9 +241,9 @@ func (d *Deployment) releaseUntouched(ctx context.Context) {
 // withdrawUpdated drains the workers that have a harmful version, as far as --keep allows. It leaves them
 // in service if fewer old workers could take their load, or if another application depends on them.
 func (d *Deployment) withdrawUpdated(ctx context.Context) {
-	updated := d.inStage(admin.RollUpdated)
+	updated := d.inStage(api.RollUpdated)
 	s, err := d.snapshot(ctx)
-	if err != nil || len(updated) > d.countServing(s, admin.RollPending) {
+	if err != nil || len(updated) > d.countServing(s, api.RollPending) {
 		return
 	}
 	for _, w := range updated {
@@ -263,7 +263,7 @@ func (d *Deployment) withdrawUpdated(ctx context.Context) {
 // check of --keep also counts outliers, and workers whose failed health check is ignored.
 func (d *Deployment) checkDispensable(s *snapshot, w *worker) error {
 	withdrawn := namesOf(d.withdrawn()) // the snapshot can be older than their drains
-	remains := func(x *admin.Worker, c *admin.Context) bool {
+	remains := func(x *api.Worker, c *api.Context) bool {
 		return serves(x, c) && !slices.Contains(withdrawn, x.Route)
 	}
 	for _, x := range s.servicesOf(d.targetOf(w), serves) {

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func resume(o *Options) { o.Resume = true }
@@ -29,7 +29,7 @@ func harmAfterFirst(change func(*fakeCluster)) func(*fakeCluster) {
 	}
 }
 
-var outlier = &admin.ContextHealth{State: "outlier", Available: true}
+var outlier = &api.ContextHealth{State: "outlier", Available: true}
 
 // scenarios lists what can happen during a deployment to w1, w2 and w10.
 var scenarios = map[string]struct {
@@ -73,7 +73,7 @@ var scenarios = map[string]struct {
 	}, func(o *Options) { o.Keep = 2 }, "", "w2 w1 w10", ""},
 	"all checks fail until the update": {func(c *fakeCluster) {
 		for _, w := range c.workers {
-			w.Contexts[0].Health = &admin.ContextHealth{State: "failing", AllFailing: true}
+			w.Contexts[0].Health = &api.ContextHealth{State: "failing", AllFailing: true}
 		}
 		c.onUpdate = func(name string) error {
 			c.worker(name).Contexts[0].Health = nil
@@ -87,25 +87,25 @@ var scenarios = map[string]struct {
 	"another run takes over": {func(c *fakeCluster) { c.after(time.Minute, func() { c.rolls.Rolls[0].Run++ }) }, nil, "taken over", "", "w1"},
 	"a rollout starts during a drain": {func(c *fakeCluster) {
 		c.afterUpdate("w1", duringNextDrain, func() {
-			c.rollouts = []admin.Rollout{{Context: "/shop", State: "running", Old: admin.RolloutVersion{Workers: []string{"w2"}}}}
+			c.rollouts = []api.Rollout{{Context: "/shop", State: "running", Old: api.RolloutVersion{Workers: []string{"w2"}}}}
 		})
 	}, nil, "w2 has the old version in the rollout", "w1", ""},
 	"an operator takes over the hold during a doubt": {func(c *fakeCluster) {
 		c.afterUpdate("w1", duringNextDrain, func() {
 			c.verdict.Doubt = "who knows"
-			c.after(drainTime, func() { c.verdict.Doubt, c.holds["w2"] = "", admin.Hold{Mode: "hold", Reason: "heap dump"} })
+			c.after(drainTime, func() { c.verdict.Doubt, c.holds["w2"] = "", api.Hold{Mode: "hold", Reason: "heap dump"} })
 		})
 	}, nil, "w2: another command has changed", "w1", "w2"},
 	"an operator's hold cannot be read": {func(c *fakeCluster) {
 		c.afterUpdate("w1", 0, func() {
-			c.holds["w1"], c.holdErr = admin.Hold{Mode: "hold", Reason: "heap dump"}, errors.New("no quorum")
+			c.holds["w1"], c.holdErr = api.Hold{Mode: "hold", Reason: "heap dump"}, errors.New("no quorum")
 		})
 	}, nil, "w1: failed to read its drain or hold: no quorum", "w1", "w1"},
 	"a worker is absent when its hold is read": {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.holdErr = ErrAbsent }) }, nil, "", "w1 w2 w10", ""},
 	"harm, but the old version is worse":       {harmAfterFirst(func(c *fakeCluster) { c.verdict.OldIsWorse = true }), nil, "harms", "w1", "w2"},
 	"harm, and neither version works":          {harmAfterFirst(func(c *fakeCluster) { c.verdict.OldIsWorse, c.worker("w1").Load = true, -1 }), nil, "harms", "w1", ""},
 	"harm, but no old worker serves": {harmAfterFirst(func(c *fakeCluster) {
-		c.worker("w2").Contexts[0].Health, c.holds["w10"] = outlier, admin.Hold{Mode: "hold", Reason: "repair"}
+		c.worker("w2").Contexts[0].Health, c.holds["w10"] = outlier, api.Hold{Mode: "hold", Reason: "repair"}
 	}), nil, "harms", "w1", "w10"},
 	"harm, but all workers are outliers": {harmAfterFirst(func(c *fakeCluster) {
 		for _, w := range c.workers {
@@ -123,9 +123,9 @@ var scenarios = map[string]struct {
 	}, func(o *Options) { o.Keep = 2 }, "must keep 2", "w1", ""},
 	"harm and doubt are skipped":    {harmAfterFirst(func(c *fakeCluster) { c.verdict.Doubt = "who knows" }), skipJudgement, "", "w1 w2 w10", ""},
 	"a dead worker is not skipped":  {harmAfterFirst(func(c *fakeCluster) { c.worker("w1").Load = -1 }), skipJudgement, "does not work", "w1", ""},
-	"an operator has held a worker": {func(c *fakeCluster) { c.holds["w2"] = admin.Hold{Mode: "hold"} }, nil, "w2 is out of service", "", "w2"},
+	"an operator has held a worker": {func(c *fakeCluster) { c.holds["w2"] = api.Hold{Mode: "hold"} }, nil, "w2 is out of service", "", "w2"},
 	"a rollout is complete": {func(c *fakeCluster) {
-		c.rollouts = []admin.Rollout{{Context: "/shop", State: "complete", Old: admin.RolloutVersion{Workers: []string{"w2"}}}}
+		c.rollouts = []api.Rollout{{Context: "/shop", State: "complete", Old: api.RolloutVersion{Workers: []string{"w2"}}}}
 	}, nil, "w2 has the old version", "", ""},
 	"an application has one worker": {func(c *fakeCluster) { c.add("w3", "/shop", "/manager") }, nil, "/manager would have 0", "", ""},
 	"nothing to resume":             {func(*fakeCluster) {}, resume, "no earlier run", "", ""},
@@ -199,8 +199,8 @@ func TestReleaseAbandonsAStoppedRun(t *testing.T) {
 func TestRunBetweenTwoWorkersIsNotReplacedUntilItHasGoneSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFakeCluster("w1", "w2")
-		c.rolls.Rolls = []admin.Roll{{RollPlan: admin.RollPlan{RollKey: admin.RollKey{Context: "/shop", Run: 1}}, Since: time.Now(),
-			Workers: []admin.RollWorker{{Route: "w1", Stage: admin.RollUpdated}, {Route: "w2", Stage: admin.RollPending}}}}
+		c.rolls.Rolls = []api.Roll{{RollPlan: api.RollPlan{RollKey: api.RollKey{Context: "/shop", Run: 1}}, Since: time.Now(),
+			Workers: []api.RollWorker{{Route: "w1", Stage: api.RollUpdated}, {Route: "w2", Stage: api.RollPending}}}}
 		c.want(t, c.run(t, nil), "another run is in progress, or was interrupted: 1 of 2 workers updated", "", "")
 		<-time.After(silenceLimit)
 		c.want(t, c.run(t, nil), "", "w1 w2", "")
@@ -242,7 +242,7 @@ func TestResumeUpdatesAHarmfulWorkerOnlyIfThatCanChangeIt(t *testing.T) {
 		}, "w1 w2 w3"},
 		"its version is recorded as unknown": {func(c *fakeCluster, _ *Options) {
 			list := c.rolls.Rolls[0].Workers
-			list[slices.IndexFunc(list, func(w admin.RollWorker) bool { return w.Route == "w1" })].Stage = admin.RollUpdating
+			list[slices.IndexFunc(list, func(w api.RollWorker) bool { return w.Route == "w1" })].Stage = api.RollUpdating
 		}, "w1 w2 w3"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -314,7 +314,7 @@ func TestAbandonReportsWhatItCannotDo(t *testing.T) {
 		c.wantSteps(t, err, "--abandon: there is no record of a run for /shop")
 	})
 	runTraced(t, "failed release", func(t *testing.T, c *tracedCluster, d *Deployment) {
-		c.record(admin.RollDraining)
+		c.record(api.RollDraining)
 		c.holds["w1"], c.errs["release w1"] = ownDrain, errBroken
 		_, _, err := d.Abandon(t.Context())
 		c.wantSteps(t, err, "", "release w1", "end")
@@ -331,7 +331,7 @@ func TestPreviewSendsOnlyDryRuns(t *testing.T) {
 	})
 	for want, cause := range map[string]error{"": ErrRefused, "broken": errBroken} {
 		runTraced(t, "after a worker that will return: "+cause.Error(), func(t *testing.T, c *tracedCluster, d *Deployment) {
-			c.record(admin.RollUpdating)
+			c.record(api.RollUpdating)
 			c.workers, c.holds["w1"], c.errs[third], d.Resume = c.workers[1:], ownDrain, cause, true
 			_, err := d.Preview(t.Context())
 			c.wantSteps(t, err, want, "release w1 (dry run)", second, third)
@@ -362,7 +362,7 @@ func TestRecordThatCannotBeEndedCausesOnlyAWarning(t *testing.T) {
 
 func TestResumeFirstReleasesAnUpdatedWorker(t *testing.T) {
 	runTraced(t, "success", func(t *testing.T, c *tracedCluster, d *Deployment) {
-		c.record(admin.RollUpdated, admin.RollUpdated, admin.RollPending, admin.RollPending)
+		c.record(api.RollUpdated, api.RollUpdated, api.RollPending, api.RollPending)
 		c.holds["w1"], c.verdict.New.Requests, d.Resume = ownDrain, 5, true
 		result, err := d.Run(t.Context())
 		if err != nil || result.Updated != 2 || result.Requests == nil || result.Requests.Requests != 5 {
@@ -372,7 +372,7 @@ func TestResumeFirstReleasesAnUpdatedWorker(t *testing.T) {
 			"w1 is back in service without another update, because the command and its archives are unchanged.", "[2/2] w3: draining")
 	})
 	runTraced(t, "failure", func(t *testing.T, c *tracedCluster, d *Deployment) {
-		c.record(admin.RollUpdated)
+		c.record(api.RollUpdated)
 		c.holds["w1"], c.errs["release w1"], d.Resume = ownDrain, errBroken, true
 		c.wantSteps(t, rollFirst(t.Context(), d), "w1: broken", "start replacing 7", "release w1", "stop")
 	})
@@ -386,7 +386,7 @@ func TestHarmLeavesAnotherApplicationItsLastWorker(t *testing.T) {
 		runTraced(t, expendable, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			c.add("w4", "/shop", "/api")
 			c.add("w5", "/shop", "/api")
-			c.record(admin.RollPending, admin.RollPending, admin.RollPending, admin.RollUpdated, admin.RollUpdated)
+			c.record(api.RollPending, api.RollPending, api.RollPending, api.RollUpdated, api.RollUpdated)
 			c.verdict.Harm, d.Resume, d.Expendable = "it fails", true, []string{expendable}
 			if _, err := d.Run(t.Context()); !errors.Is(err, errHarm) {
 				t.Errorf("got %v", err)

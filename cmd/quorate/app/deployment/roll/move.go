@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // planMove determines the two balancers of a deployment that moves its workers. A run that continues a move
@@ -39,7 +39,7 @@ func (d *Deployment) withoutDestination(balancers []string) []string {
 }
 
 // homeOf returns the balancer whose requests a worker serves. Those that the deployment has moved still serve the source.
-func (d *Deployment) homeOf(w *admin.Worker) string {
+func (d *Deployment) homeOf(w *api.Worker) string {
 	takesPart := d.workers[w.Route] != nil || slices.Contains(d.Workers, w.Route)
 	if d.source != "" && w.Balancer == d.ToBalancer && takesPart {
 		return d.source
@@ -55,7 +55,7 @@ func (e balancerError) Error() string {
 }
 
 // checkBalancer returns an error if w, whose record x can be nil, is in the wrong balancer after its command.
-func (d *Deployment) checkBalancer(w *worker, x *admin.Worker) error {
+func (d *Deployment) checkBalancer(w *worker, x *api.Worker) error {
 	want := cmp.Or(d.ToBalancer, w.balancer)
 	if want == "" && len(d.balancers) == 1 {
 		want = d.balancers[0]

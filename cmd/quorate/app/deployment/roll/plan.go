@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -18,7 +18,7 @@ import (
 
 // A worker takes part in the deployment.
 type worker struct {
-	admin.RollWorker
+	api.RollWorker
 	reason string    // of the drain or hold that the deployment has set on it, or "" if there is none
 	began  time.Time // when it was drained
 	served []service // the applications that accepted new sessions on it before that
@@ -94,13 +94,13 @@ func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
 	case len(d.workers) == 0 && d.Domain != "":
 		return nil, fmt.Errorf("no worker in the domain %q has %s", d.Domain, d.title())
 	case len(d.workers) == 0 && d.Balancer != "":
-		return nil, fmt.Errorf("%w in the balancer %q; %s", ErrNoWorker, d.Balancer, admin.ThereAre("no balancer has it", d.balancersWithApplication(s)))
+		return nil, fmt.Errorf("%w in the balancer %q; %s", ErrNoWorker, d.Balancer, api.ThereAre("no balancer has it", d.balancersWithApplication(s)))
 	case len(d.workers) == 0:
 		return nil, ErrNoWorker
 	}
 	d.hosts = d.findHosts(s)
 	d.adoptAbandoned(holds)
-	pending := d.inStage(admin.RollPending)
+	pending := d.inStage(api.RollPending)
 	if err := d.checkRollouts(s, pending); err != nil {
 		return nil, textfmt.WithHint(err, d.offerRemedy(err)+offer("To continue", d.repeatCommand())+
 			"To keep the rollout, select the workers of its new version with --domain or --worker")
@@ -109,13 +109,13 @@ func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
 }
 
 // selectFrom returns the workers that the options select.
-func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
-	selected := slices.DeleteFunc(slices.Collect(maps.Values(s.byName)), func(w *admin.Worker) bool {
+func (d *Deployment) selectFrom(s *snapshot) ([]*api.Worker, error) {
+	selected := slices.DeleteFunc(slices.Collect(maps.Values(s.byName)), func(w *api.Worker) bool {
 		isInOtherDomain := d.Domain != "" && w.Domain != d.Domain
 		isUnlisted := d.Workers != nil && !slices.Contains(d.Workers, w.Route)
 		return isInOtherDomain || isUnlisted
 	})
-	selected = slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !d.isInBalancer(w) || !d.isOfSameSite(w) })
+	selected = slices.DeleteFunc(selected, func(w *api.Worker) bool { return !d.isInBalancer(w) || !d.isOfSameSite(w) })
 	deployments := deploymentsAt(d.path(), selected...)
 	if d.Application.Host != "" || slices.ContainsFunc(selected, s.separatesHosts) {
 		matched, err := d.Application.Select(deployments)
@@ -135,7 +135,7 @@ func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 	for _, x := range deployments {
 		serves[string(x.Worker)] = true
 	}
-	return slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !serves[w.Route] }), nil
+	return slices.DeleteFunc(selected, func(w *api.Worker) bool { return !serves[w.Route] }), nil
 }
 
 // acceptsOutage reports whether the deployment may take the last worker of its application.
@@ -183,7 +183,7 @@ func (d *Deployment) addWorkers(s *snapshot) (added []*worker, err error) {
 	selected, err := d.selectFrom(s)
 	for _, x := range selected {
 		if d.workers[x.Route] == nil {
-			d.workers[x.Route] = d.newWorker(x, admin.RollPending)
+			d.workers[x.Route] = d.newWorker(x, api.RollPending)
 			added = append(added, d.workers[x.Route])
 		}
 	}
@@ -192,7 +192,7 @@ func (d *Deployment) addWorkers(s *snapshot) (added []*worker, err error) {
 
 // isOfSameSite reports whether a worker has one of the identities that the application had at the start.
 // The selector can match another site later, for example while the workers of its own are away.
-func (d *Deployment) isOfSameSite(w *admin.Worker) bool {
+func (d *Deployment) isOfSameSite(w *api.Worker) bool {
 	c := contextOf(w, d.path(), d.aliasOn(w))
 	return d.hosts == nil || (c != nil && d.hosts[c.Host])
 }
@@ -208,12 +208,12 @@ func (d *Deployment) findHosts(s *snapshot) map[string]bool {
 	return hosts
 }
 
-func (d *Deployment) newWorker(x *admin.Worker, stage string) *worker {
-	return &worker{RollWorker: admin.RollWorker{Route: x.Route, Host: strings.Trim(x.Host, "[]"), Port: x.Port, Alias: d.aliasOn(x), Stage: stage}}
+func (d *Deployment) newWorker(x *api.Worker, stage string) *worker {
+	return &worker{RollWorker: api.RollWorker{Route: x.Route, Host: strings.Trim(x.Host, "[]"), Port: x.Port, Alias: d.aliasOn(x), Stage: stage}}
 }
 
 // aliasOn returns the alias that tells the application from others at the same path of w, or "".
-func (d *Deployment) aliasOn(w *admin.Worker) string {
+func (d *Deployment) aliasOn(w *api.Worker) string {
 	all := deploymentsAt(d.path(), w)
 	selected, _ := d.Application.Select(all) // one worker is never ambiguous
 	switch {
@@ -235,13 +235,13 @@ func (d *Deployment) isSameApplication(other appid.ID, worker string, s *snapsho
 	if contextOf(w, d.path(), "") == nil {
 		return other.Host == "" || d.Application.Host == ""
 	}
-	return slices.ContainsFunc(w.Contexts, func(c admin.Context) bool {
+	return slices.ContainsFunc(w.Contexts, func(c api.Context) bool {
 		return d.Application.Selects(c.Aliases, fsm.Path(c.Path)) && other.Selects(c.Aliases, fsm.Path(c.Path))
 	})
 }
 
 // checkHolds returns an error if the release after an update would end an operator's drain or hold.
-func (d *Deployment) checkHolds(s *snapshot, pending []*worker, holds []admin.Intent) error {
+func (d *Deployment) checkHolds(s *snapshot, pending []*worker, holds []api.Intent) error {
 	for _, h := range holds {
 		w := d.workers[h.Route]
 		if w == nil || h.Context != d.targetOf(w).Context || !slices.Contains(pending, w) {
@@ -257,7 +257,7 @@ func (d *Deployment) checkHolds(s *snapshot, pending []*worker, holds []admin.In
 	return nil
 }
 
-func describeHold(h *admin.Hold) string {
+func describeHold(h *api.Hold) string {
 	verb := "drained"
 	if h.Mode == "hold" {
 		verb = "held"
@@ -271,7 +271,7 @@ func describeHold(h *admin.Hold) string {
 
 // A rolloutError names a worker that has the old version of an unfinished rollout.
 type rolloutError struct {
-	rollout admin.Rollout
+	rollout api.Rollout
 	worker  string
 }
 
@@ -299,7 +299,7 @@ func (d *Deployment) checkRollouts(s *snapshot, pending []*worker) error {
 // checkSubstitutes returns an error if another application of a worker has too few workers for --keep, so
 // that the deployment does not stop halfway.
 func (d *Deployment) checkSubstitutes(s *snapshot, pending []*worker) error {
-	exists := func(*admin.Worker, *admin.Context) bool { return true }
+	exists := func(*api.Worker, *api.Context) bool { return true }
 	for _, w := range pending {
 		for _, x := range s.servicesOf(d.targetOf(w), accepts) {
 			if x.Path == d.path() || slices.Contains(d.Expendable, x.Path) {
@@ -318,7 +318,7 @@ func (d *Deployment) checkSubstitutes(s *snapshot, pending []*worker) error {
 // first, because taking them costs nothing. Pending ones that are not registered are omitted.
 func (d *Deployment) queue(s *snapshot) []*worker {
 	var broken, working []*worker
-	for _, w := range d.inStage(admin.RollPending) {
+	for _, w := range d.inStage(api.RollPending) {
 		x := s.byName[w.Route]
 		switch c := contextOf(x, d.path(), w.Alias); {
 		case x == nil:
@@ -328,5 +328,5 @@ func (d *Deployment) queue(s *snapshot) []*worker {
 			working = append(working, w)
 		}
 	}
-	return slices.Concat(d.inStage(admin.RollDraining, admin.RollUpdating), broken, working)
+	return slices.Concat(d.inStage(api.RollDraining, api.RollUpdating), broken, working)
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 )
 
@@ -18,9 +18,9 @@ func mustPlan(t *testing.T, d *Deployment) *snapshot {
 }
 
 // shopsAt returns a context /shop for each of the hosts.
-func shopsAt(hosts ...string) (list []admin.Context) {
+func shopsAt(hosts ...string) (list []api.Context) {
 	for _, host := range hosts {
-		list = append(list, admin.Context{Host: host, Path: "/shop", Aliases: []string{host}, Status: enabled})
+		list = append(list, api.Context{Host: host, Path: "/shop", Aliases: []string{host}, Status: enabled})
 	}
 	return list
 }
@@ -39,7 +39,7 @@ func wantPreview(t *testing.T, d *Deployment, want string) {
 }
 
 func TestPlanSelectsAndOrdersTheWorkers(t *testing.T) {
-	const pending, updating, updated = admin.RollPending, admin.RollUpdating, admin.RollUpdated
+	const pending, updating, updated = api.RollPending, api.RollUpdating, api.RollUpdated
 	for name, test := range map[string]struct {
 		prepare func(*tracedCluster, *Deployment)
 		want    string
@@ -74,13 +74,13 @@ func TestPlanSelectsAndOrdersTheWorkers(t *testing.T) {
 		"listed worker has lost the application": {func(c *tracedCluster, d *Deployment) {
 			c.record(updated, updating)
 			c.worker("w2").Contexts, d.Resume, d.Workers = nil, true, []string{"w2"}
-			c.rollouts = []admin.Rollout{{Context: "/shop", Old: admin.RolloutVersion{Workers: []string{"w2"}}}}
+			c.rollouts = []api.Rollout{{Context: "/shop", Old: api.RolloutVersion{Workers: []string{"w2"}}}}
 		}, "w2"},
 		"worker of the domain has lost the application": {func(c *tracedCluster, d *Deployment) {
 			c.record(updated, updating)
 			c.worker("w2").Contexts, d.Resume, d.Domain = nil, true, "east"
 		}, "w2"},
-		"released during its drain":   {func(c *tracedCluster, _ *Deployment) { c.record(updated, admin.RollDraining) }, "w1 w2 w3"},
+		"released during its drain":   {func(c *tracedCluster, _ *Deployment) { c.record(updated, api.RollDraining) }, "w1 w2 w3"},
 		"released during its command": {func(c *tracedCluster, _ *Deployment) { c.record(updated, updating) }, "w1 w2 w3"},
 		"nothing to start over":       {func(_ *tracedCluster, d *Deployment) { d.StartOver, d.OnlyContext = true, true }, "w1 w2 w3"},
 		"record with another scope": {func(c *tracedCluster, d *Deployment) {
@@ -92,9 +92,9 @@ func TestPlanSelectsAndOrdersTheWorkers(t *testing.T) {
 		}, "w2 w3"},
 		"abandoned drain": {func(c *tracedCluster, _ *Deployment) { c.holds["w3"] = ownDrain }, "w3 w1 w2"},
 		"abandoned drain with another scope": {func(c *tracedCluster, _ *Deployment) {
-			c.otherHolds = []admin.Intent{{Route: "w3", Context: "/shop", Hold: ownDrain}}
+			c.otherHolds = []api.Intent{{Route: "w3", Context: "/shop", Hold: ownDrain}}
 		}, "w1 w2 w3"},
-		"drain of another application": {func(c *tracedCluster, _ *Deployment) { c.holds["w9"] = admin.Hold{Reason: "workers roll of /blog"} }, "w1 w2 w3"},
+		"drain of another application": {func(c *tracedCluster, _ *Deployment) { c.holds["w9"] = api.Hold{Reason: "workers roll of /blog"} }, "w1 w2 w3"},
 	} {
 		runTraced(t, name, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			c.worker("w2").Domain = "east"
@@ -106,17 +106,17 @@ func TestPlanSelectsAndOrdersTheWorkers(t *testing.T) {
 
 func TestOnlyARolloutOfTheSameApplicationPreventsADeployment(t *testing.T) {
 	for name, test := range map[string]struct {
-		rollout  admin.Rollout
+		rollout  api.Rollout
 		prevents bool
 	}{
-		"same host":    {admin.Rollout{Context: "/shop", Alias: "localhost"}, true},
-		"another host": {admin.Rollout{Context: "/shop", Alias: "b.example"}, false},
-		"another path": {admin.Rollout{Context: "/blog"}, false},
-		"rolled back":  {admin.Rollout{Context: "/shop", State: "rolled_back"}, false},
+		"same host":    {api.Rollout{Context: "/shop", Alias: "localhost"}, true},
+		"another host": {api.Rollout{Context: "/shop", Alias: "b.example"}, false},
+		"another path": {api.Rollout{Context: "/blog"}, false},
+		"rolled back":  {api.Rollout{Context: "/shop", State: "rolled_back"}, false},
 	} {
 		runTraced(t, name, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			test.rollout.Old.Workers = []string{"w2"}
-			c.rollouts = []admin.Rollout{test.rollout}
+			c.rollouts = []api.Rollout{test.rollout}
 			want := "w1 w2 w3"
 			if test.prevents {
 				want = rolloutError{test.rollout, "w2"}.Error()
@@ -131,7 +131,7 @@ func TestHoldPreventsADeploymentUnlessItIsOfAnotherSite(t *testing.T) {
 	for alias, want := range map[string]string{"a.example": "w1", "b.example": refusal, "unknown.example": refusal, "": refusal} {
 		runTraced(t, alias, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			c.worker("w1").Contexts = shopsAt("a.example", "b.example")
-			c.otherHolds = []admin.Intent{{Route: "w1", Context: "/shop", Alias: alias, Hold: operatorHold}}
+			c.otherHolds = []api.Intent{{Route: "w1", Context: "/shop", Alias: alias, Hold: operatorHold}}
 			d.Application.Host, d.OnlyContext = "b.example", true
 			wantPreview(t, d, want)
 		})
@@ -139,7 +139,7 @@ func TestHoldPreventsADeploymentUnlessItIsOfAnotherSite(t *testing.T) {
 }
 
 func TestPathAloneSelectsSeveralSitesOnlyIfHostsAreIgnored(t *testing.T) {
-	workers := []admin.Worker{{Route: "w1", Contexts: shopsAt("a.example")}, {Route: "w2", Contexts: shopsAt("b.example")}}
+	workers := []api.Worker{{Route: "w1", Contexts: shopsAt("a.example")}, {Route: "w2", Contexts: shopsAt("b.example")}}
 	runTraced(t, "hosts matter", func(t *testing.T, c *tracedCluster, d *Deployment) {
 		c.workers = workers
 		_, err := d.Preview(t.Context())
@@ -149,7 +149,7 @@ func TestPathAloneSelectsSeveralSitesOnlyIfHostsAreIgnored(t *testing.T) {
 	})
 	for selector, want := range map[string]int{"/shop": 2, "a.example/shop": 1} {
 		d := Deployment{Options: Options{Application: appid.Parse(selector)}}
-		if got, err := d.selectFrom(newSnapshot(admin.Workers{AnyHost: true, Workers: workers})); err != nil || len(got) != want {
+		if got, err := d.selectFrom(newSnapshot(api.Workers{AnyHost: true, Workers: workers})); err != nil || len(got) != want {
 			t.Errorf("%s selects %d workers, want %d: %v", selector, len(got), want, err)
 		}
 	}
@@ -161,7 +161,7 @@ func TestWorkerThatRegistersLaterTakesPartOnlyWithTheSameSite(t *testing.T) {
 		c.record()
 		c.add("w4", "/blog")
 		c.add("w5", "/shop")
-		c.workers = append(c.workers, admin.Worker{Route: "w6", Contexts: shopsAt("b.example")})
+		c.workers = append(c.workers, api.Worker{Route: "w6", Contexts: shopsAt("b.example")})
 		_, err := d.refresh(t.Context())
 		c.wantSteps(t, err, "", "w5 is pending")
 		c.wantOutput(t, "w5 has registered during the deployment, and is updated too.")
@@ -177,14 +177,14 @@ func TestAliasIsNeededOnlyToTellSitesApart(t *testing.T) {
 		{"/shop", "a.example b.example", ""},
 	} {
 		d := Deployment{Options: Options{Application: appid.Parse(test.selector)}}
-		if got := d.aliasOn(&admin.Worker{Route: "w1", Contexts: shopsAt(strings.Fields(test.hosts)...)}); got != test.want {
+		if got := d.aliasOn(&api.Worker{Route: "w1", Contexts: shopsAt(strings.Fields(test.hosts)...)}); got != test.want {
 			t.Errorf("%+v: got %q", test, got)
 		}
 	}
 }
 
 func TestDifferentSelectorsCanMeanTheSameApplication(t *testing.T) {
-	s := newSnapshot(admin.Workers{Workers: []admin.Worker{{Route: "w1", Contexts: shopsAt("a.example", "b.example")}}})
+	s := newSnapshot(api.Workers{Workers: []api.Worker{{Route: "w1", Contexts: shopsAt("a.example", "b.example")}}})
 	for _, test := range []struct {
 		own, other, worker string
 		want               bool

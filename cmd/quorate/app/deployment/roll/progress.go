@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -26,7 +26,7 @@ const silenceLimit = 10 * time.Minute
 func (d *Deployment) takesOver() bool { return d.Resume || d.StartOver }
 
 // loadProgress adds the workers of an earlier run, if this one resumes it.
-func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admin.Intent) error {
+func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []api.Intent) error {
 	list, err := d.Cluster.Rolls(ctx)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 }
 
 // findRecorded returns a worker of the recorded run, or nil.
-func (d *Deployment) findRecorded(name string) *admin.RollWorker {
+func (d *Deployment) findRecorded(name string) *api.RollWorker {
 	if d.earlier == nil {
 		return nil
 	}
@@ -81,13 +81,13 @@ func (d *Deployment) findRecorded(name string) *admin.RollWorker {
 }
 
 // loadHolds adds the workers that the recorded run has left drained or held.
-func (d *Deployment) loadHolds(holds []admin.Intent) {
+func (d *Deployment) loadHolds(holds []api.Intent) {
 	for _, h := range holds {
 		recorded := d.findRecorded(h.Route)
 		if recorded != nil && h.Hold.Reason == reasonOf(d.earlier.ID()) {
 			w := &worker{RollWorker: *recorded, reason: h.Hold.Reason}
-			if w.Stage == admin.RollPending { // the run has ended before it could record the drain
-				w.Stage = admin.RollDraining
+			if w.Stage == api.RollPending { // the run has ended before it could record the drain
+				w.Stage = api.RollDraining
 			}
 			d.workers[w.Route] = w
 		}
@@ -96,14 +96,14 @@ func (d *Deployment) loadHolds(holds []admin.Intent) {
 
 // adoptAbandoned takes over the workers that an abandoned run has left out of service, so that a bad
 // version need not be released before it can be replaced.
-func (d *Deployment) adoptAbandoned(holds []admin.Intent) {
+func (d *Deployment) adoptAbandoned(holds []api.Intent) {
 	for _, h := range holds {
 		w := d.workers[h.Route]
 		if w == nil || w.reason != "" {
 			continue
 		}
 		if h.Hold.Reason == reasonOf(d.Application) && h.Context == d.targetOf(w).Context {
-			w.Stage, w.reason = admin.RollUpdating, h.Hold.Reason
+			w.Stage, w.reason = api.RollUpdating, h.Hold.Reason
 		}
 	}
 }
@@ -111,8 +111,8 @@ func (d *Deployment) adoptAbandoned(holds []admin.Intent) {
 // wasReleased reports whether an operator has released a worker that the recorded run had taken, which
 // abandons that run.
 func (d *Deployment) wasReleased() bool {
-	return slices.ContainsFunc(d.earlier.Workers, func(w admin.RollWorker) bool {
-		return (w.Stage == admin.RollDraining || w.Stage == admin.RollUpdating) && d.workers[w.Route] == nil
+	return slices.ContainsFunc(d.earlier.Workers, func(w api.RollWorker) bool {
+		return (w.Stage == api.RollDraining || w.Stage == api.RollUpdating) && d.workers[w.Route] == nil
 	})
 }
 
@@ -121,9 +121,9 @@ func (d *Deployment) resumeRecord(s *snapshot) {
 	r := d.earlier
 	isSameVersion := !d.StartOver && r.Artifacts == d.Artifacts && r.ToBalancer == d.ToBalancer
 	// A worker that was drained after harm returns as it is, unless the command could repair it.
-	for _, w := range d.inStage(admin.RollUpdated) {
+	for _, w := range d.inStage(api.RollUpdated) {
 		if !isSameVersion || r.Script != d.Script || d.findFault(s, []*worker{w}) != "" {
-			w.Stage = admin.RollUpdating
+			w.Stage = api.RollUpdating
 		}
 	}
 	isSelected := d.Domain != "" || d.Workers != nil
@@ -138,17 +138,17 @@ func (d *Deployment) resumeRecord(s *snapshot) {
 		isWanted := !isSelected || slices.Contains(d.Workers, w.Route) || isInDomain
 		switch {
 		case d.workers[w.Route] != nil:
-		case w.Stage == admin.RollUpdated && isSameVersion:
+		case w.Stage == api.RollUpdated && isSameVersion:
 			d.workers[w.Route] = w
 			updated = append(updated, w.Route)
 		case !isWanted:
 		case x == nil:
 			d.Output.Printf("Warning: %s is not registered, so it is left out. It may not have the new version.", w.Route)
 		default:
-			if w.Stage == admin.RollUpdated && !d.StartOver && r.Artifacts != d.Artifacts {
+			if w.Stage == api.RollUpdated && !d.StartOver && r.Artifacts != d.Artifacts {
 				d.Output.Printf("%s is updated again, because the files that the command names have changed.", w.Route)
 			}
-			d.workers[w.Route] = d.newWorker(x, admin.RollPending)
+			d.workers[w.Route] = d.newWorker(x, api.RollPending)
 		}
 	}
 	if r.Explicit && !isSelected {
@@ -159,20 +159,20 @@ func (d *Deployment) resumeRecord(s *snapshot) {
 	}
 }
 
-func (d *Deployment) key() admin.RollKey {
-	return admin.RollKey{Context: d.path(), Alias: d.Application.Host, Run: d.run}
+func (d *Deployment) key() api.RollKey {
+	return api.RollKey{Context: d.path(), Alias: d.Application.Host, Run: d.run}
 }
 
-func recordsOf(workers []*worker) []admin.RollWorkerRequest {
-	list := make([]admin.RollWorkerRequest, len(workers))
+func recordsOf(workers []*worker) []api.RollWorkerRequest {
+	list := make([]api.RollWorkerRequest, len(workers))
 	for i, w := range workers {
 		list[i].RollWorker = w.RollWorker
 	}
 	return list
 }
 
-func (d *Deployment) startRequest() admin.RollStartRequest {
-	q := admin.RollStartRequest{RollPlan: admin.RollPlan{RollKey: d.key(), Script: d.Script, Artifacts: d.Artifacts, OnlyContext: d.OnlyContext, Domain: d.Domain,
+func (d *Deployment) startRequest() api.RollStartRequest {
+	q := api.RollStartRequest{RollPlan: api.RollPlan{RollKey: d.key(), Script: d.Script, Artifacts: d.Artifacts, OnlyContext: d.OnlyContext, Domain: d.Domain,
 		Explicit: d.Workers != nil, SkipJudgement: d.SkipJudgement, Balancer: d.source, ToBalancer: d.ToBalancer}, Workers: recordsOf(d.all())}
 	if d.earlier != nil {
 		q.Replaces = d.earlier.Run
@@ -188,25 +188,25 @@ func (d *Deployment) setStage(ctx context.Context, stage string, workers ...*wor
 	if len(workers) == 0 {
 		return nil
 	}
-	return d.Cluster.UpdateRoll(ctx, admin.RollUpdateRequest{RollKey: d.key(), Workers: recordsOf(workers)})
+	return d.Cluster.UpdateRoll(ctx, api.RollUpdateRequest{RollKey: d.key(), Workers: recordsOf(workers)})
 }
 
 // hasNoProgress reports whether there is nothing to resume. Workers that an earlier run has moved need the record.
 func (d *Deployment) hasNoProgress() bool {
 	continuesMove := d.source != "" && d.earlier != nil
-	return len(d.inStage(admin.RollPending)) == len(d.workers) && !continuesMove
+	return len(d.inStage(api.RollPending)) == len(d.workers) && !continuesMove
 }
 
 // endRecord deletes the record, or stores why the deployment has stopped if there is something to resume.
 func (d *Deployment) endRecord(ctx context.Context, failure error) error {
 	if failure == nil || d.hasNoProgress() {
-		return d.Cluster.EndRoll(ctx, admin.RollEndRequest{RollKey: d.key()})
+		return d.Cluster.EndRoll(ctx, api.RollEndRequest{RollKey: d.key()})
 	}
 	firstLine, _, _ := strings.Cut(failure.Error(), "\n")
 	if errors.Is(failure, context.Canceled) {
 		firstLine = strings.Replace(firstLine, context.Canceled.Error(), "interrupted", 1)
 	}
-	return d.Cluster.UpdateRoll(ctx, admin.RollUpdateRequest{RollKey: d.key(), Failure: textfmt.Truncate(textfmt.Plain(firstLine), maxFailure)})
+	return d.Cluster.UpdateRoll(ctx, api.RollUpdateRequest{RollKey: d.key(), Failure: textfmt.Truncate(textfmt.Plain(firstLine), maxFailure)})
 }
 
 // maxFailure is the number of bytes that the record keeps of an error.

@@ -3,7 +3,7 @@ package roll
 import (
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/eligibility"
@@ -11,13 +11,13 @@ import (
 
 // A snapshot is the list of workers at one moment.
 type snapshot struct {
-	admin.Workers
-	byName map[string]*admin.Worker
-	homeOf func(*admin.Worker) string // see Deployment.homeOf
+	api.Workers
+	byName map[string]*api.Worker
+	homeOf func(*api.Worker) string // see Deployment.homeOf
 }
 
-func newSnapshot(list admin.Workers) *snapshot {
-	s := &snapshot{list, map[string]*admin.Worker{}, func(w *admin.Worker) string { return w.Balancer }}
+func newSnapshot(list api.Workers) *snapshot {
+	s := &snapshot{list, map[string]*api.Worker{}, func(w *api.Worker) string { return w.Balancer }}
 	for i := range list.Workers {
 		if w := &list.Workers[i]; !w.Provisional {
 			s.byName[w.Route] = w
@@ -27,10 +27,10 @@ func newSnapshot(list admin.Workers) *snapshot {
 }
 
 // separatesHosts reports whether the host of a request selects among the applications of w.
-func (s *snapshot) separatesHosts(w *admin.Worker) bool { return !s.AnyHost || w.HasSites }
+func (s *snapshot) separatesHosts(w *api.Worker) bool { return !s.AnyHost || w.HasSites }
 
 // contextOf returns the context of a worker with a path and, unless that is "", an alias. The worker can be nil.
-func contextOf(w *admin.Worker, path, alias string) *admin.Context {
+func contextOf(w *api.Worker, path, alias string) *api.Context {
 	if w == nil {
 		return nil
 	}
@@ -43,7 +43,7 @@ func contextOf(w *admin.Worker, path, alias string) *admin.Context {
 }
 
 // fault returns why a context does not work, or "". Drains and holds do not count. Either argument can be nil.
-func fault(w *admin.Worker, c *admin.Context) string {
+func fault(w *api.Worker, c *api.Context) string {
 	switch {
 	case w == nil:
 		return "the worker is not registered"
@@ -58,24 +58,24 @@ func fault(w *admin.Worker, c *admin.Context) string {
 }
 
 // isAvailable reports whether a context, which can be nil, is available.
-func isAvailable(w *admin.Worker, c *admin.Context) bool {
+func isAvailable(w *api.Worker, c *api.Context) bool {
 	return c != nil && c.Obstacles.IsAvailable()
 }
 
 // accepts reports whether a context is available, and not only because its health check is ignored.
-func accepts(w *admin.Worker, c *admin.Context) bool {
+func accepts(w *api.Worker, c *api.Context) bool {
 	return isAvailable(w, c) && !c.Obstacles.Has(eligibility.CheckIgnored)
 }
 
 // serves reports whether a context, which can be nil, works and is neither an outlier nor out of service.
 // Unlike accepts, it does not wait for the other replicas to report a release.
-func serves(w *admin.Worker, c *admin.Context) bool {
+func serves(w *api.Worker, c *api.Context) bool {
 	return fault(w, c) == "" && c.Health == nil && w.Hold == nil && c.Hold == nil && !c.NotLive
 }
 
 // A service is an application that a worker serves.
 type service struct {
-	admin.Context
+	api.Context
 	balancer string
 	worker   string
 	isAlone  bool // the worker has no other application at that path
@@ -84,7 +84,7 @@ type service struct {
 func (x *service) String() string { return x.Host + x.Path }
 
 // on returns the context of w that serves the same requests as x, or nil.
-func (s *snapshot) on(w *admin.Worker, x *service) *admin.Context {
+func (s *snapshot) on(w *api.Worker, x *service) *api.Context {
 	if w == nil || (w.Route != x.worker && s.homeOf(w) != x.balancer) {
 		return nil
 	}
@@ -107,7 +107,7 @@ func (s *snapshot) on(w *admin.Worker, x *service) *admin.Context {
 }
 
 // count returns the number of workers other than the given one on which x meets a condition, up to a limit.
-func (s *snapshot) count(x *service, except string, limit int, isCounted func(*admin.Worker, *admin.Context) bool) (n int) {
+func (s *snapshot) count(x *service, except string, limit int, isCounted func(*api.Worker, *api.Context) bool) (n int) {
 	for _, w := range s.byName {
 		if c := s.on(w, x); c != nil && w.Route != except && isCounted(w, c) {
 			n++
@@ -120,7 +120,7 @@ func (s *snapshot) count(x *service, except string, limit int, isCounted func(*a
 }
 
 // servicesOf returns the applications of a target that meet a condition.
-func (s *snapshot) servicesOf(t Target, isCounted func(*admin.Worker, *admin.Context) bool) (list []service) {
+func (s *snapshot) servicesOf(t Target, isCounted func(*api.Worker, *api.Context) bool) (list []service) {
 	w := s.byName[t.Worker]
 	if w == nil {
 		return nil
@@ -134,7 +134,7 @@ func (s *snapshot) servicesOf(t Target, isCounted func(*admin.Worker, *admin.Con
 }
 
 // deploymentsAt lists the virtual hosts of the workers that have a context at path.
-func deploymentsAt(path string, workers ...*admin.Worker) (list []appid.Deployment) {
+func deploymentsAt(path string, workers ...*api.Worker) (list []appid.Deployment) {
 	for _, w := range workers {
 		for _, c := range w.Contexts {
 			if c.Path == path {

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -24,7 +24,7 @@ type tracedCluster struct {
 	steps       []string
 	errs        map[string]error  // by step, or "workers", "holds" or "rolls" for a query
 	during      map[string]func() // by step; called with the lock
-	otherHolds  []admin.Intent    // listed in addition to those of whole workers
+	otherHolds  []api.Intent      // listed in addition to those of whole workers
 	commandTime time.Duration
 }
 
@@ -57,12 +57,12 @@ func (c *tracedCluster) wantOutput(t *testing.T, lines ...string) {
 }
 
 // record stores an earlier run, in which the workers have reached the given stages.
-func (c *tracedCluster) record(stages ...string) *admin.Roll {
-	r := admin.Roll{RollPlan: admin.RollPlan{RollKey: admin.RollKey{Context: "/shop", Run: 7}}, Since: time.Now()}
+func (c *tracedCluster) record(stages ...string) *api.Roll {
+	r := api.Roll{RollPlan: api.RollPlan{RollKey: api.RollKey{Context: "/shop", Run: 7}}, Since: time.Now()}
 	for i, stage := range stages {
-		r.Workers = append(r.Workers, admin.RollWorker{Route: fmt.Sprint("w", i+1), Stage: stage})
+		r.Workers = append(r.Workers, api.RollWorker{Route: fmt.Sprint("w", i+1), Stage: stage})
 	}
-	c.rolls.Rolls = []admin.Roll{r}
+	c.rolls.Rolls = []api.Roll{r}
 	return &c.rolls.Rolls[0]
 }
 
@@ -83,14 +83,14 @@ func (c *tracedCluster) errOf(query string) error {
 	return c.errs[query]
 }
 
-func (c *tracedCluster) Workers(ctx context.Context) (admin.Workers, error) {
+func (c *tracedCluster) Workers(ctx context.Context) (api.Workers, error) {
 	if err := c.errOf("workers"); err != nil {
-		return admin.Workers{}, err
+		return api.Workers{}, err
 	}
 	return c.fakeCluster.Workers(ctx)
 }
 
-func (c *tracedCluster) Holds(ctx context.Context) ([]admin.Intent, error) {
+func (c *tracedCluster) Holds(ctx context.Context) ([]api.Intent, error) {
 	if err := c.errOf("holds"); err != nil {
 		return nil, err
 	}
@@ -98,9 +98,9 @@ func (c *tracedCluster) Holds(ctx context.Context) ([]admin.Intent, error) {
 	return append(list, c.otherHolds...), err
 }
 
-func (c *tracedCluster) Rolls(ctx context.Context) (admin.Rolls, error) {
+func (c *tracedCluster) Rolls(ctx context.Context) (api.Rolls, error) {
 	if err := c.errOf("rolls"); err != nil {
-		return admin.Rolls{}, err
+		return api.Rolls{}, err
 	}
 	return c.fakeCluster.Rolls(ctx)
 }
@@ -122,7 +122,7 @@ func (c *tracedCluster) Change(ctx context.Context, change Change) error {
 	return c.fakeCluster.Change(ctx, change)
 }
 
-func (c *tracedCluster) StartRoll(ctx context.Context, q admin.RollStartRequest) error {
+func (c *tracedCluster) StartRoll(ctx context.Context, q api.RollStartRequest) error {
 	words := []string{"start"}
 	if q.Replaces != 0 {
 		words = append(words, fmt.Sprint("replacing ", q.Replaces))
@@ -133,7 +133,7 @@ func (c *tracedCluster) StartRoll(ctx context.Context, q admin.RollStartRequest)
 	return c.fakeCluster.StartRoll(ctx, q)
 }
 
-func (c *tracedCluster) UpdateRoll(ctx context.Context, q admin.RollUpdateRequest) error {
+func (c *tracedCluster) UpdateRoll(ctx context.Context, q api.RollUpdateRequest) error {
 	var words []string
 	for _, w := range q.Workers {
 		words = append(words, w.Route, "is", w.Stage)
@@ -147,7 +147,7 @@ func (c *tracedCluster) UpdateRoll(ctx context.Context, q admin.RollUpdateReques
 	return c.fakeCluster.UpdateRoll(ctx, q)
 }
 
-func (c *tracedCluster) EndRoll(ctx context.Context, q admin.RollEndRequest) error {
+func (c *tracedCluster) EndRoll(ctx context.Context, q api.RollEndRequest) error {
 	if err := c.step("end"); err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (c *tracedCluster) AwaitRequests(_ context.Context, t Target) error {
 	return c.step("await requests", t.Worker)
 }
 
-func (c *tracedCluster) Update(ctx context.Context, w admin.RollWorker) error {
+func (c *tracedCluster) Update(ctx context.Context, w api.RollWorker) error {
 	err := c.step("update", w.Route)
 	if c.commandTime > 0 {
 		return cmp.Or(err, syncutil.Sleep(ctx, c.commandTime))

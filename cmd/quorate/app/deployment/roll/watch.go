@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -41,7 +41,7 @@ func (e disturbedError) Error() string {
 // A report is what the cluster knows about the deployment at one moment.
 type report struct {
 	*snapshot
-	admin.RollVerdict
+	api.RollVerdict
 }
 
 func (d *Deployment) snapshot(ctx context.Context) (*snapshot, error) {
@@ -62,7 +62,7 @@ func (d *Deployment) report(ctx context.Context) (r report, err error) {
 	if err != nil {
 		return r, err
 	}
-	at := slices.IndexFunc(list.Rolls, func(x admin.Roll) bool { return x.RollKey == d.key() })
+	at := slices.IndexFunc(list.Rolls, func(x api.Roll) bool { return x.RollKey == d.key() })
 	if at < 0 {
 		return r, errTakenOver
 	}
@@ -82,12 +82,12 @@ func (d *Deployment) poll(ctx context.Context) (r report, missing string, err er
 		d.verdict = r.RollVerdict
 	}
 	if d.SkipJudgement {
-		r.RollVerdict = admin.RollVerdict{Judged: true}
+		r.RollVerdict = api.RollVerdict{Judged: true}
 	}
 	if r.Harm != "" {
 		return r, "", fmt.Errorf("%w: %s", errHarm, r.Harm)
 	}
-	conflict := d.checkRollouts(r.snapshot, d.inStage(admin.RollDraining))
+	conflict := d.checkRollouts(r.snapshot, d.inStage(api.RollDraining))
 	if conflict != nil {
 		return r, "", fmt.Errorf("%w: %w", errRollout, conflict)
 	}
@@ -103,7 +103,7 @@ func (d *Deployment) poll(ctx context.Context) (r report, missing string, err er
 // findShortage describes an application that has fewer workers than --keep, and to which the deployment
 // could return one. It returns "" if there is none.
 func (d *Deployment) findShortage(s *snapshot) string {
-	for _, w := range d.inStage(admin.RollDraining) {
+	for _, w := range d.inStage(api.RollDraining) {
 		for _, x := range w.served {
 			if n := s.count(&x, w.Route, d.Keep, accepts); n < d.Keep && !slices.Contains(d.Expendable, x.Path) {
 				return fmt.Sprintf("%s has %s, and must keep %d", &x, textfmt.Plural(n, "available worker", "available workers"), d.Keep)
@@ -166,7 +166,7 @@ func (r *report) hasOutstandingRequest(before time.Time) bool {
 // awaitEvidence returns nil once all updated workers work, and the judgement leaves no doubt. After a
 // release, it first gives them time to receive requests, and to respond to those.
 func (d *Deployment) awaitEvidence(ctx context.Context, isAfterRelease bool) error {
-	updated := d.inStage(admin.RollUpdated)
+	updated := d.inStage(api.RollUpdated)
 	began := time.Now()
 	lastFaultless, lastPrinted := began, time.Time{}
 	var watchEnded time.Time

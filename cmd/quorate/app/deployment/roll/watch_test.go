@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/errorrate"
 )
 
@@ -45,15 +45,15 @@ func TestShortWatchWaitsForOutstandingRequests(t *testing.T) {
 	const later = 5*time.Second - time.Millisecond
 	for name, x := range map[string]struct {
 		longestWait   float64
-		change        func(*admin.RollVerdict)
+		change        func(*api.RollVerdict)
 		skipJudgement bool
 		took          time.Duration
 		err           error
 	}{
 		"none":              {},
 		"only later ones":   {longestWait: 0.1, took: reportDelay + pollInterval},
-		"response":          {longestWait: 9, change: func(v *admin.RollVerdict) { v.LongestWait = 0 }, took: 5 * time.Second},
-		"hang":              {longestWait: 9, change: func(v *admin.RollVerdict) { v.Harm = "it hangs" }, took: 5 * time.Second, err: errHarm},
+		"response":          {longestWait: 9, change: func(v *api.RollVerdict) { v.LongestWait = 0 }, took: 5 * time.Second},
+		"hang":              {longestWait: 9, change: func(v *api.RollVerdict) { v.Harm = "it hangs" }, took: 5 * time.Second, err: errHarm},
 		"usual long poll":   {longestWait: 60, took: errorrate.MinHang + reportDelay},
 		"judgement skipped": {longestWait: 9, skipJudgement: true},
 	} {

@@ -4,19 +4,19 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
 // HistoryStart returns the index of the oldest archived state, with the time of the entry after it.
 // It returns nil if the archive starts with the cluster, or if there is none.
-func (l *Log) HistoryStart() *admin.Moment {
+func (l *Log) HistoryStart() *api.Moment {
 	index, since, _ := l.archive.start()
 	if index == 0 {
 		return nil
 	}
-	return &admin.Moment{At: strconv.FormatUint(index, 10), Index: index, Time: since}
+	return &api.Moment{At: strconv.FormatUint(index, 10), Index: index, Time: since}
 }
 
 // KeepsSettings reports whether the archive proves that no entry with after < index <= to changed

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -96,7 +96,7 @@ func (e *entryBuffer) reset(index uint64) {
 }
 
 // addObservations records events that this replica observed and that are not in the Raft log.
-func (e *entryBuffer) addObservations(news []admin.Event) {
+func (e *entryBuffer) addObservations(news []api.Event) {
 	if len(news) == 0 {
 		return
 	}
@@ -108,7 +108,7 @@ func (e *entryBuffer) addObservations(news []admin.Event) {
 
 // observationsFrom returns the observations starting at a sequence number, and the next sequence
 // number.
-func (e *entryBuffer) observationsFrom(number int) ([]admin.Event, int) {
+func (e *entryBuffer) observationsFrom(number int) ([]api.Event, int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.observations.startingAt(number)
@@ -116,14 +116,14 @@ func (e *entryBuffer) observationsFrom(number int) ([]admin.Event, int) {
 
 // firstObservations returns the stored observations to send to a client, and the sequence number of the first one to
 // send from memory. The "last" argument is the index of the last log entry that the client already has.
-func (e *entryBuffer) firstObservations(since admin.Since, last uint64) (stored iter.Seq[admin.Event], number int) {
+func (e *entryBuffer) firstObservations(since api.Since, last uint64) (stored iter.Seq[api.Event], number int) {
 	all, end := e.observationsFrom(0)
-	stored = slices.Values([]admin.Event(nil))
+	stored = slices.Values([]api.Event(nil))
 	if !since.Seen || (since.Moment == "" && since.ID == "") {
 		return stored, end
 	}
 	m, _ := history.ParseMoment(since.Moment, time.Now()) // streamStart has already validated since.Moment
-	isWanted := func(v admin.Event) bool { return v.Index >= last && !v.Time.Before(m.Time) }
+	isWanted := func(v api.Event) bool { return v.Index >= last && !v.Time.Before(m.Time) }
 	if since.ID == "" { // a client that resumes has had them
 		from := m.Time
 		for rec := range e.readArchived(max(m.Index, 1), m.Index+1) {
@@ -188,12 +188,12 @@ func (e *entryBuffer) readArchived(from, to uint64) iter.Seq[archive.Record] {
 }
 
 // stream implements Log.Stream.
-func (e *entryBuffer) stream(ctx context.Context, since admin.Since, newest uint64) (iter.Seq[admin.Event], error) {
+func (e *entryBuffer) stream(ctx context.Context, since api.Since, newest uint64) (iter.Seq[api.Event], error) {
 	last, position, err := e.streamStart(since, newest)
 	if err != nil {
 		return nil, err
 	}
-	return func(yield func(admin.Event) bool) {
+	return func(yield func(api.Event) bool) {
 		stored, number := e.firstObservations(since, last)
 		nextStored, stop := iter.Pull(stored)
 		defer stop()
@@ -209,10 +209,10 @@ func (e *entryBuffer) stream(ctx context.Context, since admin.Since, newest uint
 
 // streamStart returns the index of the last entry that the client has received completely, and the
 // number of events it has received of the next entry.
-func (e *entryBuffer) streamStart(since admin.Since, newest uint64) (index uint64, events int, err error) {
+func (e *entryBuffer) streamStart(since api.Since, newest uint64) (index uint64, events int, err error) {
 	if since.ID != "" {
 		if _, err := fmt.Sscanf(since.ID, "%d.%d", &index, &events); err != nil || index == 0 {
-			return 0, 0, admin.InvalidRequestError{Field: "Last-Event-ID", Err: fmt.Errorf("%q: must be INDEX.POSITION", since.ID)}
+			return 0, 0, api.InvalidRequestError{Field: "Last-Event-ID", Err: fmt.Errorf("%q: must be INDEX.POSITION", since.ID)}
 		}
 		return index - 1, events + 1, nil
 	}
@@ -221,7 +221,7 @@ func (e *entryBuffer) streamStart(since admin.Since, newest uint64) (index uint6
 	}
 	m, err := history.ParseMoment(since.Moment, time.Now())
 	if err != nil {
-		return 0, 0, admin.InvalidRequestError{Field: "since", Err: err}
+		return 0, 0, api.InvalidRequestError{Field: "since", Err: err}
 	}
 	if m.Time.IsZero() {
 		return m.Index, 0, nil

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -25,9 +25,9 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 	e.reset(3)
 	e.add(late)
 	clock := time.Date(2026, 11, 24, 20, 0, 1, 5e8, time.UTC)
-	e.addObservations([]admin.Event{{Index: 3, Position: -1, Op: "LOST", Time: clock}, {Index: 5, Position: -1, Op: "BACK", Time: clock.Add(time.Second)}})
+	e.addObservations([]api.Event{{Index: 3, Position: -1, Op: "LOST", Time: clock}, {Index: 5, Position: -1, Op: "BACK", Time: clock.Add(time.Second)}})
 
-	read := func(since admin.Since) string {
+	read := func(since api.Since) string {
 		t.Helper()
 		events, err := e.stream(t.Context(), since, 5)
 		if err != nil {
@@ -40,26 +40,26 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 		return strings.Join(got, ", ")
 	}
 	for _, x := range []struct {
-		since admin.Since
+		since api.Since
 		want  string
 	}{
-		{admin.Since{Moment: "0"}, "2.0 CONFIG, 2.1 ENABLE, 3.0 STATUS, 5.0 STATUS"},
-		{admin.Since{Moment: "2"}, "3.0 STATUS, 5.0 STATUS"},
-		{admin.Since{Moment: "2026-11-24T20:00:01Z"}, "3.0 STATUS, 5.0 STATUS"},
-		{admin.Since{ID: "2.0"}, "2.1 ENABLE, 3.0 STATUS, 5.0 STATUS"},
-		{admin.Since{ID: "3.0"}, "5.0 STATUS"},
-		{admin.Since{}, ""},
-		{admin.Since{Moment: "0", Seen: true}, "2.0 CONFIG, 2.1 ENABLE, 3.0 STATUS, 3.-1 LOST, 5.0 STATUS, 5.-1 BACK"},
-		{admin.Since{Moment: "2026-11-24T20:00:02Z", Seen: true}, "5.0 STATUS, 5.-1 BACK"},
-		{admin.Since{ID: "5.0", Seen: true}, "5.-1 BACK"},
-		{admin.Since{Seen: true}, ""},
+		{api.Since{Moment: "0"}, "2.0 CONFIG, 2.1 ENABLE, 3.0 STATUS, 5.0 STATUS"},
+		{api.Since{Moment: "2"}, "3.0 STATUS, 5.0 STATUS"},
+		{api.Since{Moment: "2026-11-24T20:00:01Z"}, "3.0 STATUS, 5.0 STATUS"},
+		{api.Since{ID: "2.0"}, "2.1 ENABLE, 3.0 STATUS, 5.0 STATUS"},
+		{api.Since{ID: "3.0"}, "5.0 STATUS"},
+		{api.Since{}, ""},
+		{api.Since{Moment: "0", Seen: true}, "2.0 CONFIG, 2.1 ENABLE, 3.0 STATUS, 3.-1 LOST, 5.0 STATUS, 5.-1 BACK"},
+		{api.Since{Moment: "2026-11-24T20:00:02Z", Seen: true}, "5.0 STATUS, 5.-1 BACK"},
+		{api.Since{ID: "5.0", Seen: true}, "5.-1 BACK"},
+		{api.Since{Seen: true}, ""},
 	} {
 		if got := read(x.since); got != x.want {
 			t.Errorf("%+v: %s, want %s", x.since, got, x.want)
 		}
 	}
-	for _, since := range []admin.Since{{ID: "x"}, {ID: "0.1"}, {Moment: "yesterday"}} {
-		var wrong admin.InvalidRequestError
+	for _, since := range []api.Since{{ID: "x"}, {ID: "0.1"}, {Moment: "yesterday"}} {
+		var wrong api.InvalidRequestError
 		if _, err := e.stream(t.Context(), since, 5); !errors.As(err, &wrong) || wrong.Field == "" {
 			t.Errorf("%+v: %v, want the wrong field", since, err)
 		}
@@ -73,7 +73,7 @@ func TestEventsFollow(t *testing.T) {
 	e.reset(7)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	events, err := e.stream(ctx, admin.Since{Follow: true}, 7)
+	events, err := e.stream(ctx, api.Since{Follow: true}, 7)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -39,11 +39,11 @@ type eventCache struct {
 
 // recentEvents is a snapshot of the eventCache.
 type recentEvents struct {
-	events []admin.Event // oldest first; never modified in place, because readers keep it
-	after  uint64        // the snapshot covers all entries after this log index
-	since  time.Time     // approximate time of the entry at that index
-	to     uint64        // index of the last entry examined
-	whole  bool          // the snapshot reaches back to the start of the history
+	events []api.Event // oldest first; never modified in place, because readers keep it
+	after  uint64      // the snapshot covers all entries after this log index
+	since  time.Time   // approximate time of the entry at that index
+	to     uint64      // index of the last entry examined
+	whole  bool        // the snapshot reaches back to the start of the history
 }
 
 // snapshot updates the cache and returns its contents.
@@ -146,7 +146,7 @@ func newestThatFit(records []archive.Record) (first, count int) {
 
 // readBack prepends older events from the archive.
 func (c *eventCache) readBack() {
-	var before []admin.Event // newest first
+	var before []api.Event // newest first
 	c.whole = true
 	err := c.archive.withReader(func(r *archive.Reader) error {
 		read := 0
@@ -172,12 +172,12 @@ func (c *eventCache) readBack() {
 }
 
 // notableEvents returns the non-routine events of an entry.
-func notableEvents(r *archive.Record) []admin.Event {
-	return slices.DeleteFunc(allEvents(r), func(e admin.Event) bool { return history.Routine(e.Op, e.Detail) })
+func notableEvents(r *archive.Record) []api.Event {
+	return slices.DeleteFunc(allEvents(r), func(e api.Event) bool { return history.Routine(e.Op, e.Detail) })
 }
 
 // allEvents returns all events of an entry.
-func allEvents(r *archive.Record) []admin.Event {
+func allEvents(r *archive.Record) []api.Event {
 	events := history.Events(r, 0)
 	for i := range events {
 		events[i].Hash = "" // the history does not show hashes, so save the memory
@@ -186,7 +186,7 @@ func allEvents(r *archive.Record) []admin.Event {
 }
 
 // reversedEvents returns the events of the records, newest first.
-func reversedEvents(records []archive.Record, of func(*archive.Record) []admin.Event) (list []admin.Event) {
+func reversedEvents(records []archive.Record, of func(*archive.Record) []api.Event) (list []api.Event) {
 	for i := len(records) - 1; i >= 0; i-- {
 		events := of(&records[i])
 		slices.Reverse(events)
@@ -201,7 +201,7 @@ func (l *recentEvents) countUpTo(index uint64) int {
 }
 
 // Recent is like Between for the whole history, but returns only the events that are in memory.
-func (l *Log) Recent() (events []admin.Event, whole bool) {
+func (l *Log) Recent() (events []api.Event, whole bool) {
 	news := l.eventCache.snapshot()
 	events = slices.Clone(news.events)
 	slices.Reverse(events)
@@ -210,7 +210,7 @@ func (l *Log) Recent() (events []admin.Event, whole bool) {
 
 // Between returns the non-routine events of the entries with after < index <= to, newest first. The
 // boolean result reports whether the list is complete.
-func (l *Log) Between(after, to uint64) (events []admin.Event, whole bool) {
+func (l *Log) Between(after, to uint64) (events []api.Event, whole bool) {
 	news := l.eventCache.snapshot()
 	if after >= news.after {
 		events = slices.Clone(news.events[news.countUpTo(after):news.countUpTo(to)])
@@ -233,5 +233,5 @@ func (l *Log) Between(after, to uint64) (events []admin.Event, whole bool) {
 	if err != nil && !errors.Is(err, archive.ErrNone) {
 		l.log.Debug("failed to read the archive", "error", err)
 	}
-	return slices.DeleteFunc(events, func(e admin.Event) bool { return e.Index <= after }), whole
+	return slices.DeleteFunc(events, func(e api.Event) bool { return e.Index <= after }), whole
 }

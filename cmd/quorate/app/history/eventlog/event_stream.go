@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -14,8 +14,8 @@ import (
 // if the client wants no more events.
 type eventStream struct {
 	buffer *entryBuffer
-	since  admin.Since
-	yield  func(admin.Event) bool
+	since  api.Since
+	yield  func(api.Event) bool
 
 	// The client already has the events before startPosition in the entry at startIndex.
 	startIndex    uint64
@@ -25,8 +25,8 @@ type eventStream struct {
 	sent        uint64 // index of the last entry sent to the client
 	observation int    // sequence number of the next observation to send
 
-	stored     admin.Event // the next of the observations that precede those in memory; without an Op if there is none
-	nextStored func() (admin.Event, bool)
+	stored     api.Event // the next of the observations that precede those in memory; without an Op if there is none
+	nextStored func() (api.Event, bool)
 }
 
 // run sends the past events and, if the client follows the stream, new events until ctx is done.
@@ -36,7 +36,7 @@ func (s *eventStream) run(ctx context.Context) {
 		if !ok || !s.sendObservationsBefore(math.MaxUint64) || !s.since.Follow {
 			return
 		}
-		if !s.yield(admin.Event{}) { // the zero event tells the client that it has caught up
+		if !s.yield(api.Event{}) { // the zero event tells the client that it has caught up
 			return
 		}
 		select {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -16,12 +16,12 @@ import (
 func TestStreamStartsAtAnIndexAndStopsAnywhere(t *testing.T) {
 	l, _ := newTestLog(t)
 	historytest.Observe(t, l.archive.dir, "lb1", "20:08:00").
-		See("20:08:30", 4, admin.Event{Op: observation.Overload}). // earlier than clock skew explains
-		See("20:09:10", 3, admin.Event{Op: observation.Relieved}).
-		See("20:09:50", 4, admin.Event{Op: observation.Slow}).Stop("20:10:10", 4)
+		See("20:08:30", 4, api.Event{Op: observation.Overload}). // earlier than clock skew explains
+		See("20:09:10", 3, api.Event{Op: observation.Relieved}).
+		See("20:09:50", 4, api.Event{Op: observation.Slow}).Stop("20:10:10", 4)
 	want := []string{"SLOW", "SHUTDOWN", "DRAIN", "LEADER", "LOST", "BACK", "STATUS", "LEADER", ""}
 	for last := range want {
-		events, err := l.Stream(t.Context(), admin.Since{Moment: "4", Seen: true, Follow: true}, 8)
+		events, err := l.Stream(t.Context(), api.Since{Moment: "4", Seen: true, Follow: true}, 8)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestStreamIncludesTheObservationsBeforeItsFirstEntry(t *testing.T) {
 	l.Reset(2)
 	l.Observe(viewAt("21:00:00", nil))
 	for since, want := range map[string]string{"0": "START CONFIG SHUTDOWN STATUS START", "1": "SHUTDOWN STATUS START"} {
-		events, err := l.Stream(t.Context(), admin.Since{Moment: since, Seen: true}, 2)
+		events, err := l.Stream(t.Context(), api.Since{Moment: since, Seen: true}, 2)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +70,7 @@ func TestStreamStartsInMemoryWhileTheArchiveHasNoEntry(t *testing.T) {
 	}
 	l := New(dir, "lb1", slog.New(slog.DiscardHandler))
 	l.Append(historytest.New(t).Add(1, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80")))
-	events, err := l.Stream(t.Context(), admin.Since{Moment: "2026-01-01"}, 1)
+	events, err := l.Stream(t.Context(), api.Since{Moment: "2026-01-01"}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func TestStreamSkipsTheOnlyArchivedEntryIfItPrecedesTheStartTime(t *testing.T) {
 	w.Add(1, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"))
 	l := New(w.Close(), "lb1", slog.New(slog.DiscardHandler))
 	l.Reset(1)
-	events, err := l.Stream(t.Context(), admin.Since{Moment: "2026-11-24T20:00:01Z"}, 1)
+	events, err := l.Stream(t.Context(), api.Since{Moment: "2026-11-24T20:00:01Z"}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -50,16 +50,16 @@ func (l *Log) Reset(index uint64) { l.entries.reset(index) }
 
 // Observe records how v differs from the previous view, and returns the observations to store. It must not be
 // called concurrently with itself.
-func (l *Log) Observe(v *View) []admin.Event {
+func (l *Log) Observe(v *View) []api.Event {
 	news := l.observer.record(v)
-	l.entries.addObservations(slices.DeleteFunc(slices.Clone(news), func(e admin.Event) bool { return !observation.IsListed(&e) }))
+	l.entries.addObservations(slices.DeleteFunc(slices.Clone(news), func(e api.Event) bool { return !observation.IsListed(&e) }))
 	return news
 }
 
 // Stream returns the events that the "since" argument selects. The "newest" argument is the log
 // index of the current state. If since.Follow is set, an event without an Op signals that the
 // stream has caught up.
-func (l *Log) Stream(ctx context.Context, since admin.Since, newest uint64) (iter.Seq[admin.Event], error) {
+func (l *Log) Stream(ctx context.Context, since api.Since, newest uint64) (iter.Seq[api.Event], error) {
 	return l.entries.stream(ctx, since, newest)
 }
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -30,7 +30,7 @@ var basicObservations = []string{observation.Start, observation.Leader, observat
 type historyCache struct {
 	mu      sync.Mutex
 	version cacheVersion
-	results map[admin.HistoryQuery]admin.History
+	results map[api.HistoryQuery]api.History
 }
 
 // cacheVersion identifies the set of events from which a cached result was built.
@@ -44,16 +44,16 @@ type cacheVersion struct {
 
 // History returns the events that match q, in the format of GET /api/v1/history. The "current"
 // argument is the replica's latest applied state.
-func (l *Log) History(current raftnode.Applied, q admin.HistoryQuery) (admin.History, error) {
+func (l *Log) History(current raftnode.Applied, q api.HistoryQuery) (api.History, error) {
 	until, err := l.StateAt(current, "until", q.Until)
 	if err != nil {
-		return admin.History{}, err
+		return api.History{}, err
 	}
 	now := q.Until == ""
 	q.Until, q.Limit = until.At, cmp.Or(q.Limit, defaultHistoryLimit)
 	since, err := l.resolveSince(current, &q)
 	if err != nil {
-		return admin.History{}, err
+		return api.History{}, err
 	}
 	news := l.eventCache.snapshot()
 	inMemory, observations := l.entries.observationsFrom(0)
@@ -75,13 +75,13 @@ func (l *Log) History(current raftnode.Applied, q admin.HistoryQuery) (admin.His
 
 // resolveSince returns the start time of a query, or the zero time if it has none. It replaces a
 // relative q.Since with an absolute one, so that q can be used as a cache key.
-func (l *Log) resolveSince(current raftnode.Applied, q *admin.HistoryQuery) (time.Time, error) {
+func (l *Log) resolveSince(current raftnode.Applied, q *api.HistoryQuery) (time.Time, error) {
 	if q.Since == "" {
 		return time.Time{}, nil
 	}
 	m, err := history.ParseMoment(q.Since, time.Now())
 	if err != nil {
-		return time.Time{}, admin.InvalidRequestError{Field: "since", Err: err}
+		return time.Time{}, api.InvalidRequestError{Field: "since", Err: err}
 	}
 	q.Since = m.String()
 	if !m.Time.IsZero() {
@@ -94,19 +94,19 @@ func (l *Log) resolveSince(current raftnode.Applied, q *admin.HistoryQuery) (tim
 	return t.Time, nil
 }
 
-func (a *historyCache) get(when cacheVersion, q admin.HistoryQuery) (past admin.History, known bool) {
+func (a *historyCache) get(when cacheVersion, q api.HistoryQuery) (past api.History, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	past, known = a.results[q]
 	return past, known && a.version == when
 }
 
-func (a *historyCache) put(when cacheVersion, q admin.HistoryQuery, past admin.History) {
+func (a *historyCache) put(when cacheVersion, q api.HistoryQuery, past api.History) {
 	const limit = 16
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.version != when || len(a.results) >= limit {
-		a.version, a.results = when, map[admin.HistoryQuery]admin.History{}
+		a.version, a.results = when, map[api.HistoryQuery]api.History{}
 	}
 	a.results[q] = past
 }
@@ -114,20 +114,20 @@ func (a *historyCache) put(when cacheVersion, q admin.HistoryQuery, past admin.H
 // historyQuery is the state of one History call.
 type historyQuery struct {
 	log    *Log
-	q      admin.HistoryQuery
+	q      api.HistoryQuery
 	now    bool
 	until  *HistoricalState
 	since  time.Time // zero means no lower bound
 	wanted history.Wanted
 
 	// The events collected so far, before filtering.
-	events []admin.Event // newest first
-	after  uint64        // all entries after this index have been read
-	began  time.Time     // approximate time of that index
-	whole  bool          // the start of the history has been reached
+	events []api.Event // newest first
+	after  uint64      // all entries after this index have been read
+	began  time.Time   // approximate time of that index
+	whole  bool        // the start of the history has been reached
 }
 
-func (x *historyQuery) run(news *recentEvents) admin.History {
+func (x *historyQuery) run(news *recentEvents) api.History {
 	if x.q.Loads {
 		x.collectBuffered()
 	} else {
@@ -142,12 +142,12 @@ func (x *historyQuery) run(news *recentEvents) admin.History {
 		from = x.began
 	}
 	seen := x.log.observationsAround(from, x.until.Instant)
-	out := admin.History{Events: []admin.Happening{}, Since: x.began.UTC(), Leaders: leaderSpans(seen, from, x.until.Instant),
+	out := api.History{Events: []api.Happening{}, Since: x.began.UTC(), Leaders: leaderSpans(seen, from, x.until.Instant),
 		Lost: unreachableSpans(seen, news.events, from, x.until.Instant), Notes: append([]string{}, x.until.Warnings...)}
 	out.Notes = append(out.Notes, x.log.archive.describeGaps(x.after, x.until.Index)...)
 
 	if !x.q.Observations {
-		seen = slices.DeleteFunc(seen, func(e admin.Event) bool { return !slices.Contains(basicObservations, e.Op) })
+		seen = slices.DeleteFunc(seen, func(e api.Event) bool { return !slices.Contains(basicObservations, e.Op) })
 	}
 	all := x.coalesce(x.wanted.Of(x.mergeObservations(seen, from), x.until.State))
 	for i, h := range all {
@@ -228,9 +228,9 @@ func (x *historyQuery) hasEnough() bool {
 
 // mergeObservations merges the local observations into the collected events, and drops everything
 // older than the "from" argument.
-func (x *historyQuery) mergeObservations(seen []admin.Event, from time.Time) []admin.Event {
-	list := make([]admin.Event, 0, len(x.events)+len(seen))
-	add := func(e admin.Event) {
+func (x *historyQuery) mergeObservations(seen []api.Event, from time.Time) []api.Event {
+	list := make([]api.Event, 0, len(x.events)+len(seen))
+	add := func(e api.Event) {
 		if !e.Time.Before(from) && (e.Position >= 0 || !e.Time.After(x.until.Instant)) {
 			list = append(list, e)
 		}
@@ -250,7 +250,7 @@ func (x *historyQuery) mergeObservations(seen []admin.Event, from time.Time) []a
 
 // coalesce groups related events, processing only as many as are needed to fill the result. It
 // retries with more and more events, because thousands of them can collapse into a single group.
-func (x *historyQuery) coalesce(events []admin.Event) []admin.Happening {
+func (x *historyQuery) coalesce(events []api.Event) []api.Happening {
 	for n := 20 * x.q.Limit; ; n *= 4 {
 		all := history.Tell(events[:min(n, len(events))])
 		if n >= len(events) || len(all) > 2*x.q.Limit {
@@ -261,7 +261,7 @@ func (x *historyQuery) coalesce(events []admin.Event) []admin.Happening {
 
 // newestFirst orders events from newest to oldest. An observation carries the index of the state at
 // that time, so it is newer than the entry with the same index.
-func newestFirst(a, b admin.Event) int {
+func newestFirst(a, b api.Event) int {
 	if c := cmp.Compare(b.Index, a.Index); c != 0 || (a.Position >= 0 && b.Position >= 0) {
 		return c
 	}
@@ -273,8 +273,8 @@ func newestFirst(a, b admin.Event) int {
 
 // nextMoment returns the first point in time after the queried one that has a matching event. It
 // searches a limited part of the archive, and returns the end of that part if it finds nothing.
-func (x *historyQuery) nextMoment(news *recentEvents, seen []admin.Event) string {
-	var later []admin.Event // oldest first
+func (x *historyQuery) nextMoment(news *recentEvents, seen []api.Event) string {
+	var later []api.Event // oldest first
 	far := ""
 	if x.until.Index >= news.after {
 		later = slices.Clone(news.events[news.countUpTo(x.until.Index):])
@@ -295,7 +295,7 @@ func (x *historyQuery) nextMoment(news *recentEvents, seen []admin.Event) string
 			later = append(later, v)
 		}
 	}
-	slices.SortStableFunc(later, func(a, b admin.Event) int { return newestFirst(b, a) })
+	slices.SortStableFunc(later, func(a, b api.Event) int { return newestFirst(b, a) })
 	if wanted := x.wanted.Of(later, x.until.State); len(wanted) > 0 {
 		return history.MomentOf(&wanted[0]).String()
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
@@ -35,7 +35,7 @@ func newTestLog(t *testing.T) (*Log, *fsm.State) {
 		}
 		return at
 	}
-	l.entries.addObservations([]admin.Event{
+	l.entries.addObservations([]api.Event{
 		{Index: 6, Position: -1, Replica: "lb1", Op: "LEADER", Peer: "lb1", Detail: "leads, term 4", Term: 4, Time: at("20:21:00")},
 		{Index: 6, Position: -1, Replica: "lb1", Op: "LOST", Route: "w1", Detail: "timeout", Time: at("20:22:00")},
 		{Index: 6, Position: -1, Replica: "lb1", Op: "BACK", Route: "w1", Detail: "after 1m", Time: at("20:23:00")},
@@ -45,8 +45,8 @@ func newTestLog(t *testing.T) (*Log, *fsm.State) {
 }
 
 // runQuery runs a history query at the given index and time of day.
-func runQuery(l *Log, state *fsm.State, index uint64, at string, q admin.HistoryQuery) admin.History {
-	until := &HistoricalState{Moment: admin.Moment{Index: index}, State: state}
+func runQuery(l *Log, state *fsm.State, index uint64, at string, q api.HistoryQuery) api.History {
+	until := &HistoricalState{Moment: api.Moment{Index: index}, State: state}
 	until.Instant, _ = time.Parse(time.DateTime, "2026-11-24 "+at)
 	if q.Limit == 0 {
 		q.Limit = defaultHistoryLimit
@@ -60,7 +60,7 @@ func runQuery(l *Log, state *fsm.State, index uint64, at string, q admin.History
 	return x.run(&news)
 }
 
-func formatHistory(p admin.History) string {
+func formatHistory(p api.History) string {
 	var list []string
 	for _, h := range p.Events {
 		list = append(list, strings.TrimSpace(fmt.Sprintf("%s %s%s", h.Op, strings.Join(h.Workers, ","), h.Peer)))
@@ -74,18 +74,18 @@ func TestHistoryReturnsMatchingEvents(t *testing.T) {
 		name  string
 		index uint64
 		at    string
-		q     admin.HistoryQuery
+		q     api.HistoryQuery
 		want  string
 	}{
-		{"now", 8, "21:00:00", admin.HistoryQuery{}, "LEADER lb2; STATUS w1; BACK w1; LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
-		{"operators", 8, "21:00:00", admin.HistoryQuery{By: "operator"}, "DRAIN w1"},
-		{"a replica", 8, "21:00:00", admin.HistoryQuery{About: "lb2"}, "LEADER lb2"},
-		{"an application", 8, "21:00:00", admin.HistoryQuery{About: "a", By: "worker"}, "STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
-		{"since", 8, "21:00:00", admin.HistoryQuery{Since: "2026-11-24T20:22:30Z"}, "LEADER lb2; STATUS w1; BACK w1"},
-		{"loads in memory", 8, "21:00:00", admin.HistoryQuery{Loads: true, By: "worker"}, "STATUS w1"},
-		{"then", 6, "20:22:10", admin.HistoryQuery{Until: "20:22:10"}, "LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
-		{"then with loads", 6, "20:20:00", admin.HistoryQuery{Until: "6", Loads: true}, "DRAIN w1; STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
-		{"the first ones", 3, "20:00:10", admin.HistoryQuery{Until: "3"}, "STATUS w1; ENABLE w1; CONFIG w1"},
+		{"now", 8, "21:00:00", api.HistoryQuery{}, "LEADER lb2; STATUS w1; BACK w1; LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"operators", 8, "21:00:00", api.HistoryQuery{By: "operator"}, "DRAIN w1"},
+		{"a replica", 8, "21:00:00", api.HistoryQuery{About: "lb2"}, "LEADER lb2"},
+		{"an application", 8, "21:00:00", api.HistoryQuery{About: "a", By: "worker"}, "STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"since", 8, "21:00:00", api.HistoryQuery{Since: "2026-11-24T20:22:30Z"}, "LEADER lb2; STATUS w1; BACK w1"},
+		{"loads in memory", 8, "21:00:00", api.HistoryQuery{Loads: true, By: "worker"}, "STATUS w1"},
+		{"then", 6, "20:22:10", api.HistoryQuery{Until: "20:22:10"}, "LOST w1; LEADER lb1; DRAIN w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"then with loads", 6, "20:20:00", api.HistoryQuery{Until: "6", Loads: true}, "DRAIN w1; STATUS w1; STATUS w1; ENABLE w1; CONFIG w1"},
+		{"the first ones", 3, "20:00:10", api.HistoryQuery{Until: "3"}, "STATUS w1; ENABLE w1; CONFIG w1"},
 	} {
 		if got := formatHistory(runQuery(l, state, x.index, x.at, x.q)); got != x.want {
 			t.Errorf("%s: %s\nwant %s", x.name, got, x.want)
@@ -96,7 +96,7 @@ func TestHistoryReturnsMatchingEvents(t *testing.T) {
 // Paging backwards with History.Earlier and forwards with History.Next visits every event.
 func TestHistoryPaginationMissesNothing(t *testing.T) {
 	l, state := newTestLog(t)
-	whole := runQuery(l, state, 8, "21:00:00", admin.HistoryQuery{})
+	whole := runQuery(l, state, 8, "21:00:00", api.HistoryQuery{})
 	if whole.Earlier != "" || whole.Next != "" {
 		t.Errorf("all: earlier %q, next %q", whole.Earlier, whole.Next)
 	}
@@ -111,7 +111,7 @@ func TestHistoryPaginationMissesNothing(t *testing.T) {
 		}{h.Index, h.Time.Format(time.TimeOnly)}
 	}
 	var back []string
-	q := admin.HistoryQuery{Limit: 2}
+	q := api.HistoryQuery{Limit: 2}
 	index, at := uint64(8), "21:00:00"
 	for range 20 {
 		p := runQuery(l, state, index, at, q)
@@ -139,7 +139,7 @@ func TestHistoryPaginationMissesNothing(t *testing.T) {
 	for next := "3"; next != ""; {
 		m := moments[next]
 		on = append(on, next)
-		next = runQuery(l, state, m.index, m.at, admin.HistoryQuery{Until: next}).Next
+		next = runQuery(l, state, m.index, m.at, api.HistoryQuery{Until: next}).Next
 	}
 	slices.Reverse(on)
 	var steps []string
@@ -180,12 +180,12 @@ func TestEventCacheUpdatesIncrementally(t *testing.T) {
 // An unreachable span ends when the worker or replica recovers, or when the worker is removed.
 func TestSpansEndOnRecoveryOrRemoval(t *testing.T) {
 	at := func(minute int) time.Time { return time.Date(2026, 11, 24, 21, minute, 0, 0, time.UTC) }
-	seen := []admin.Event{
+	seen := []api.Event{
 		{Op: "LEADER", Peer: "lb1", Time: at(0)}, {Op: "LOST", Route: "w1", Time: at(1)}, {Op: "LOST", Route: "w2", Time: at(2)},
 		{Op: "LOST", Peer: "lb3", Time: at(3)}, {Op: "LEADER", Time: at(4)}, {Op: "LEADER", Peer: "lb2", Time: at(5)}, {Op: "BACK", Route: "w1", Time: at(6)},
 	}
-	news := []admin.Event{{Op: "CONFIG", Route: "w2", Time: at(1)}, {Op: "STOP", Route: "w2", Context: "/a", Time: at(3)}, {Op: "EXPIRE", Route: "w2", Time: at(7)}}
-	show := func(list []admin.Span) string {
+	news := []api.Event{{Op: "CONFIG", Route: "w2", Time: at(1)}, {Op: "STOP", Route: "w2", Context: "/a", Time: at(3)}, {Op: "EXPIRE", Route: "w2", Time: at(7)}}
+	show := func(list []api.Span) string {
 		var out []string
 		for _, s := range list {
 			end := "…"
@@ -228,28 +228,28 @@ func TestFullEventCacheStopsReadingBack(t *testing.T) {
 func BenchmarkHistory(b *testing.B) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	l := New(b.TempDir(), "lb1", slog.New(slog.DiscardHandler))
-	var seen []admin.Event
+	var seen []api.Event
 	l.eventCache.recentEvents = recentEvents{since: clock, whole: true}
 	news := &l.eventCache.events
 	for w := range 1000 {
 		name, address := fmt.Sprintf("app-%d", w), fmt.Sprintf("10.0.%d.%d", w/200, w%200+1)
 		for c := range 51 {
 			clock = clock.Add(time.Millisecond)
-			e := admin.Event{Index: uint64(len(*news) + 2), Time: clock, Source: address, Op: "CONFIG", Route: name, Detail: "http://" + address + ":8080"}
+			e := api.Event{Index: uint64(len(*news) + 2), Time: clock, Source: address, Op: "CONFIG", Route: name, Detail: "http://" + address + ":8080"}
 			if c > 0 {
 				e.Op, e.Context, e.Detail = "ENABLE", fmt.Sprintf("/ctx-%d", c), "localhost"
 			}
 			*news = append(*news, e)
 		}
-		seen = append(seen, admin.Event{Index: 60_000, Position: -1, Replica: "lb1", Op: "LOST", Route: name, Detail: "timeout", Time: clock.Add(time.Hour)})
+		seen = append(seen, api.Event{Index: 60_000, Position: -1, Replica: "lb1", Op: "LOST", Route: name, Detail: "timeout", Time: clock.Add(time.Hour)})
 	}
 	l.entries.addObservations(seen)
 	*news = (*news)[len(*news)-maxCachedEvents:]
 	l.eventCache.to = 60_000
-	until := &HistoricalState{Moment: admin.Moment{Index: 60_000}, State: fsm.New(), Instant: clock.Add(2 * time.Hour)}
+	until := &HistoricalState{Moment: api.Moment{Index: 60_000}, State: fsm.New(), Instant: clock.Add(2 * time.Hour)}
 	for b.Loop() {
 		recent := l.eventCache.snapshot()
-		x := historyQuery{log: l, q: admin.HistoryQuery{Limit: 50}, now: true, until: until}
+		x := historyQuery{log: l, q: api.HistoryQuery{Limit: 50}, now: true, until: until}
 		if p := x.run(&recent); len(p.Events) > 5 {
 			b.Fatal(formatHistory(p))
 		}
@@ -268,13 +268,13 @@ func TestLogServesHistoricalQueries(t *testing.T) {
 	if err != nil || then.Index != 4 || then.State.Node("w1").Load != 80 {
 		t.Errorf("StateAt(4) = %+v, %v; want the state with load factor 80", then, err)
 	}
-	if _, err := l.StateAt(current, "at", "9"); !errors.As(err, new(admin.InvalidRequestError)) {
+	if _, err := l.StateAt(current, "at", "9"); !errors.As(err, new(api.InvalidRequestError)) {
 		t.Errorf("StateAt(9) = %v, want an InvalidRequestError", err)
 	}
 	if events, whole := l.Between(3, 6); !whole || len(events) != 1 || events[0].Op != "DRAIN" {
 		t.Errorf("Between(3, 6) = %+v, %t; want only the DRAIN", events, whole)
 	}
-	got, err := l.History(current, admin.HistoryQuery{Until: "8", By: "operator"})
+	got, err := l.History(current, api.HistoryQuery{Until: "8", By: "operator"})
 	if err != nil || formatHistory(got) != "DRAIN w1" {
 		t.Errorf("History = %q, %v; want the DRAIN", formatHistory(got), err)
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -14,11 +14,11 @@ const minObservations = 1000
 // observationLog holds the latest observations of this process in chronological order. Their sequence numbers
 // start at 0.
 type observationLog struct {
-	list    []admin.Event
+	list    []api.Event
 	evicted int // number of observations evicted from list
 }
 
-func (s *observationLog) add(news []admin.Event) {
+func (s *observationLog) add(news []api.Event) {
 	s.list = append(s.list, news...)
 	over := len(s.list) - minObservations
 	if over <= minObservations {
@@ -33,13 +33,13 @@ func (s *observationLog) add(news []admin.Event) {
 }
 
 // startingAt returns the observations starting at a sequence number, and the next sequence number.
-func (s *observationLog) startingAt(number int) ([]admin.Event, int) {
+func (s *observationLog) startingAt(number int) ([]api.Event, int) {
 	return s.list[max(0, number-s.evicted):], s.evicted + len(s.list)
 }
 
 // membersAt reconstructs the members at an earlier time by reverting the membership changes
 // observed after that time. It cannot restore members that have since been removed.
-func membersAt(now []raftnode.Member, seen []admin.Event, at time.Time) []raftnode.Member {
+func membersAt(now []raftnode.Member, seen []api.Event, at time.Time) []raftnode.Member {
 	list := slices.Clone(now)
 	for _, e := range slices.Backward(seen) {
 		i := slices.IndexFunc(list, func(m raftnode.Member) bool { return m.Name == e.Peer })

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/overload"
@@ -32,7 +32,7 @@ type View struct {
 	Unreachable  []fsm.JVMRoute               // workers that are unreachable from this replica
 	Unhealthy    []raftnode.Unhealthy         // applications that this replica has found unhealthy
 	Overloaded   []overload.Usage             // applications that are overloaded on any replica
-	Conditions   []admin.Event                // an event that would begin each of the other conditions, such as a problem
+	Conditions   []api.Event                  // an event that would begin each of the other conditions, such as a problem
 	Cause        func(fsm.JVMRoute) string    // returns why a worker is unreachable
 	Registered   func(fsm.JVMRoute) bool      // reports whether a worker is registered
 	RegisteredAt func(fsm.JVMRoute) time.Time // returns when a worker registered
@@ -63,7 +63,7 @@ type observer struct {
 }
 
 // record returns the events to record for a view: the changes, with those of flapping conditions coalesced.
-func (o *observer) record(v *View) []admin.Event {
+func (o *observer) record(v *View) []api.Event {
 	v.At = v.At.Truncate(time.Millisecond) // as in the files
 	news := o.coalescer.Filter(v.At, v.Index, append(o.observe(v), o.observeRemovals(v)...))
 	if len(news) > 0 {
@@ -74,7 +74,7 @@ func (o *observer) record(v *View) []admin.Event {
 
 // observeRemovals returns an event that ends the conditions of each removed worker. It is not listed, because
 // the Raft log records the removal.
-func (o *observer) observeRemovals(v *View) (news []admin.Event) {
+func (o *observer) observeRemovals(v *View) (news []api.Event) {
 	removed := map[string]bool{}
 	for _, e := range o.recorded {
 		_, isStillSeen := o.others[observation.KeyOf(&e)]
@@ -83,14 +83,14 @@ func (o *observer) observeRemovals(v *View) (news []admin.Event) {
 		}
 	}
 	for _, route := range slices.Sorted(maps.Keys(removed)) {
-		news = append(news, o.stamp(v, admin.Event{Op: observation.Gone, Route: route}))
+		news = append(news, o.stamp(v, api.Event{Op: observation.Gone, Route: route}))
 	}
 	// A condition that outlasts its worker is recorded again for the next view.
-	maps.DeleteFunc(o.others, func(_ observation.Key, e admin.Event) bool { return removed[e.Route] })
+	maps.DeleteFunc(o.others, func(_ observation.Key, e api.Event) bool { return removed[e.Route] })
 	return news
 }
 
-func (o *observer) stamp(v *View, e admin.Event) admin.Event {
+func (o *observer) stamp(v *View, e api.Event) api.Event {
 	e.Index = v.Index
 	e.Time = v.At.UTC()
 	e.Replica = o.name
@@ -99,7 +99,7 @@ func (o *observer) stamp(v *View, e admin.Event) admin.Event {
 }
 
 // observeOthers emits an event for each of View.Conditions that has begun or ended.
-func (o *observer) observeOthers(v *View, tell func(admin.Event)) {
+func (o *observer) observeOthers(v *View, tell func(api.Event)) {
 	current := observation.Conditions{}
 	for _, e := range v.Conditions {
 		key := observation.KeyOf(&e)
@@ -113,7 +113,7 @@ func (o *observer) observeOthers(v *View, tell func(admin.Event)) {
 		}
 		current[key] = begin
 	}
-	maps.DeleteFunc(o.others, func(key observation.Key, _ admin.Event) bool { return current[key].Op != "" })
+	maps.DeleteFunc(o.others, func(key observation.Key, _ api.Event) bool { return current[key].Op != "" })
 	for _, e := range o.others.Sorted() {
 		e.Op = observation.EndOf(e.Op)
 		e.Detail = "after " + textfmt.Duration(v.At.Sub(e.Time))
@@ -137,21 +137,21 @@ type peer struct {
 
 // observe returns events for the changes since the previous view. For the first view it reports the
 // start of this replica and the current leader.
-func (o *observer) observe(v *View) (news []admin.Event) {
-	tell := func(e admin.Event) { news = append(news, o.stamp(v, e)) }
+func (o *observer) observe(v *View) (news []api.Event) {
+	tell := func(e api.Event) { news = append(news, o.stamp(v, e)) }
 	if !o.seen {
-		tell(admin.Event{Op: "START", Detail: fmt.Sprintf("%s ago, version %s", textfmt.Duration(v.At.Sub(v.Started)), v.Version), Brief: "version " + v.Version})
+		tell(api.Event{Op: "START", Detail: fmt.Sprintf("%s ago, version %s", textfmt.Duration(v.At.Sub(v.Started)), v.Version), Brief: "version " + v.Version})
 	}
 	if v.Leader != o.leader || (v.Term != o.term && v.Leader != "") {
 		if v.Leader == "" {
 			const why = "election in progress or quorum lost"
-			tell(admin.Event{Op: "LEADER", Term: v.Term, Detail: "none: " + why, Brief: why})
+			tell(api.Event{Op: "LEADER", Term: v.Term, Detail: "none: " + why, Brief: why})
 		} else {
 			detail := fmt.Sprintf("term %d", v.Term)
 			if !o.seen && !v.LeaderSince.IsZero() && v.LeaderSince.Before(v.Started) {
 				detail += "; elected before " + o.name + " started"
 			}
-			tell(admin.Event{Op: "LEADER", Term: v.Term, Peer: v.Leader, Detail: "is the leader, " + detail, Brief: detail})
+			tell(api.Event{Op: "LEADER", Term: v.Term, Peer: v.Leader, Detail: "is the leader, " + detail, Brief: detail})
 		}
 		o.leader, o.term = v.Leader, v.Term
 	}
@@ -167,7 +167,7 @@ func (o *observer) observe(v *View) (news []admin.Event) {
 
 // observeTransfers emits an event for each leadership transfer by an operator. It learns of a
 // transfer from the peer report of the replica that received the request.
-func (o *observer) observeTransfers(v *View, tell func(admin.Event)) {
+func (o *observer) observeTransfers(v *View, tell func(api.Event)) {
 	for i := range v.Members {
 		x := v.Members[i].Report.Moved
 		if x == nil || x.Term <= o.moved {
@@ -180,11 +180,11 @@ func (o *observer) observeTransfers(v *View, tell func(admin.Event)) {
 		if x.Reason != "" {
 			reason = `"` + x.Reason + `"`
 		}
-		tell(admin.Event{Op: "TRANSFER", Term: x.Term, Peer: x.Leader, Source: x.By, Detail: reason})
+		tell(api.Event{Op: "TRANSFER", Term: x.Term, Peer: x.Leader, Source: x.By, Detail: reason})
 	}
 }
 
-func (o *observer) observeWorkers(v *View, tell func(admin.Event)) {
+func (o *observer) observeWorkers(v *View, tell func(api.Event)) {
 	lost := make(map[fsm.JVMRoute]time.Time, len(v.Unreachable))
 	for _, r := range v.Unreachable {
 		since, known := o.workers[r]
@@ -194,7 +194,7 @@ func (o *observer) observeWorkers(v *View, tell func(admin.Event)) {
 			if v.mayPredateStart(r, since) {
 				earlier = "possibly since before " + o.name + " started"
 			}
-			tell(admin.Event{Op: "LOST", Route: string(r), Detail: strings.Join(textfmt.NonEmpty(v.Cause(r), earlier), "; ")})
+			tell(api.Event{Op: "LOST", Route: string(r), Detail: strings.Join(textfmt.NonEmpty(v.Cause(r), earlier), "; ")})
 		}
 		lost[r] = since
 	}
@@ -204,13 +204,13 @@ func (o *observer) observeWorkers(v *View, tell func(admin.Event)) {
 			if v.mayPredateStart(r, o.workers[r]) {
 				after = "after at least "
 			}
-			tell(admin.Event{Op: "BACK", Route: string(r), Detail: after + textfmt.Duration(v.At.Sub(o.workers[r]))})
+			tell(api.Event{Op: "BACK", Route: string(r), Detail: after + textfmt.Duration(v.At.Sub(o.workers[r]))})
 		}
 	}
 	o.workers = lost
 }
 
-func (o *observer) observePeers(v *View, tell func(admin.Event)) {
+func (o *observer) observePeers(v *View, tell func(api.Event)) {
 	peers := make(map[string]peer, len(v.Members))
 	for _, m := range v.Members {
 		if m.Self {
@@ -221,24 +221,24 @@ func (o *observer) observePeers(v *View, tell func(admin.Event)) {
 		switch {
 		case !m.Reachable && was.lost.IsZero():
 			is.lost = v.At
-			tell(admin.Event{Op: "LOST", Peer: m.Name, Detail: m.Error})
+			tell(api.Event{Op: "LOST", Peer: m.Name, Detail: m.Error})
 		case m.Reachable && !was.lost.IsZero():
 			is.lost = time.Time{}
-			tell(admin.Event{Op: "BACK", Peer: m.Name, Detail: "after " + textfmt.Duration(v.At.Sub(was.lost))})
+			tell(api.Event{Op: "BACK", Peer: m.Name, Detail: "after " + textfmt.Duration(v.At.Sub(was.lost))})
 		}
 		switch {
 		case o.seen && !known:
-			tell(admin.Event{Op: "MEMBER", Peer: m.Name, Detail: memberJoined})
+			tell(api.Event{Op: "MEMBER", Peer: m.Name, Detail: memberJoined})
 		case known && m.Voter && !was.voter:
-			tell(admin.Event{Op: "MEMBER", Peer: m.Name, Detail: memberVotes})
+			tell(api.Event{Op: "MEMBER", Peer: m.Name, Detail: memberVotes})
 		case known && !m.Voter && was.voter:
-			tell(admin.Event{Op: "MEMBER", Peer: m.Name, Detail: "is no longer a voter"})
+			tell(api.Event{Op: "MEMBER", Peer: m.Name, Detail: "is no longer a voter"})
 		}
 		peers[m.ID] = is
 	}
 	for _, id := range slices.Sorted(maps.Keys(o.peers)) {
 		if was := o.peers[id]; peers[id].name != was.name && !was.lost.IsZero() {
-			tell(admin.Event{Op: observation.Gone, Peer: was.name}) // not listed, because the Raft log records the removal
+			tell(api.Event{Op: observation.Gone, Peer: was.name}) // not listed, because the Raft log records the removal
 			if is, isRenamed := peers[id]; isRenamed {
 				is.lost = time.Time{} // so that the next view reports it under its name
 				peers[id] = is

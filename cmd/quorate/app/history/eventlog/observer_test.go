@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 )
 
 // formatEvents formats the operation, subject and detail of each event.
-func formatEvents(events []admin.Event) string {
+func formatEvents(events []api.Event) string {
 	var list []string
 	for _, e := range events {
 		list = append(list, strings.Join([]string{e.Op, e.Route + e.Peer, e.Detail}, " "))
@@ -96,7 +96,7 @@ func TestReadersResumeAfterEviction(t *testing.T) {
 	var s observationLog
 	next := 0
 	for i := range 5 * minObservations {
-		s.add([]admin.Event{{Detail: fmt.Sprint(i), Time: time.UnixMilli(int64(i))}})
+		s.add([]api.Event{{Detail: fmt.Sprint(i), Time: time.UnixMilli(int64(i))}})
 		if i%7 == 0 {
 			news, end := s.startingAt(next)
 			if len(news) != end-next || news[len(news)-1].Detail != fmt.Sprint(i) {
@@ -115,7 +115,7 @@ func TestMembersAtAnEarlierTime(t *testing.T) {
 	at := func(minute int) time.Time { return start.Add(time.Duration(minute) * time.Minute) }
 	// A replica that joined later is absent, and one that was promoted later is not a voter.
 	members := []raftnode.Member{{Name: "lb1", Voter: true}, {Name: "lb4", Voter: true}, {Name: "lb5"}}
-	seen := []admin.Event{{Op: "MEMBER", Peer: "lb4", Detail: memberJoined, Time: at(1)}, {Op: "MEMBER", Peer: "lb4", Detail: memberVotes, Time: at(3)},
+	seen := []api.Event{{Op: "MEMBER", Peer: "lb4", Detail: memberJoined, Time: at(1)}, {Op: "MEMBER", Peer: "lb4", Detail: memberVotes, Time: at(3)},
 		{Op: "MEMBER", Peer: "lb5", Detail: memberJoined, Time: at(4)}}
 	if then := membersAt(members, seen, at(2)); len(then) != 2 || then[1].Name != "lb4" || then[1].Voter || !members[1].Voter {
 		t.Errorf("%+v", then)
@@ -163,7 +163,7 @@ func TestLossOfAReplicaEndsWhenItIsRenamedOrRemoved(t *testing.T) {
 
 func TestObservationsOfOneInstantAreNotEvictedInPart(t *testing.T) {
 	var s observationLog
-	s.add(make([]admin.Event, 2*minObservations+1))
+	s.add(make([]api.Event, 2*minObservations+1))
 	kept, _ := s.startingAt(0)
 	wantEqual(t, "observations", len(kept), 2*minObservations+1)
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
@@ -13,7 +13,7 @@ import (
 
 // HistoricalState is the state at a point in time.
 type HistoricalState struct {
-	admin.Moment
+	api.Moment
 	State    *fsm.State
 	Instant  time.Time // the last instant that Moment covers; a time in whole seconds covers the entire second
 	Warnings []string  // warnings about unreliable timestamps or unreadable history
@@ -25,18 +25,18 @@ type HistoricalState struct {
 func (l *Log) StateAt(current raftnode.Applied, field, moment string) (*HistoricalState, error) {
 	if moment == "" {
 		now := time.Now().UTC()
-		return &HistoricalState{Moment: admin.Moment{Index: current.Index, Time: now}, State: current.State, Instant: now}, nil
+		return &HistoricalState{Moment: api.Moment{Index: current.Index, Time: now}, State: current.State, Instant: now}, nil
 	}
 	m, err := history.ParseMoment(moment, time.Now())
 	if err != nil {
-		return nil, admin.InvalidRequestError{Field: field, Err: err}
+		return nil, api.InvalidRequestError{Field: field, Err: err}
 	}
-	t := &HistoricalState{Moment: admin.Moment{At: m.String(), Index: current.Index, Time: m.Time.UTC()}, State: current.State}
+	t := &HistoricalState{Moment: api.Moment{At: m.String(), Index: current.Index, Time: m.Time.UTC()}, State: current.State}
 	switch {
 	case m.Time.After(time.Now().Add(time.Minute)) && m.Time.UnixMilli() > current.State.Time(): // allow for clock skew
-		return nil, admin.InvalidRequestError{Field: field, Err: fmt.Errorf("%s is in the future", m)}
+		return nil, api.InvalidRequestError{Field: field, Err: fmt.Errorf("%s is in the future", m)}
 	case m.Index > current.Index:
-		return nil, admin.InvalidRequestError{Field: field, Err: fmt.Errorf("index %d does not exist yet: the latest index is %d", m.Index, current.Index)}
+		return nil, api.InvalidRequestError{Field: field, Err: fmt.Errorf("index %d does not exist yet: the latest index is %d", m.Index, current.Index)}
 	case m.Time.IsZero() && m.Index == current.Index, !m.Time.IsZero() && m.Instant(current.State).UnixMilli() >= current.State.Time():
 		// Use the current state, which may not be archived yet.
 	default:

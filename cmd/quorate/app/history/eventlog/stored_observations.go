@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 )
 
@@ -24,7 +24,7 @@ type storedObservations struct {
 
 // A storedPage holds the observations of a period, oldest first.
 type storedPage struct {
-	events   []admin.Event
+	events   []api.Event
 	from, to time.Time // from is zero if there is no earlier observation
 	bytes    int64     // of the files that start before to
 }
@@ -33,7 +33,7 @@ type storedPage struct {
 func (p *storedPage) reaches(since time.Time) bool { return !p.from.After(since) }
 
 // startOf returns the time before which the observations must be read from the files.
-func startOf(inMemory []admin.Event) time.Time {
+func startOf(inMemory []api.Event) time.Time {
 	if len(inMemory) == 0 {
 		return time.Now()
 	}
@@ -41,8 +41,8 @@ func startOf(inMemory []admin.Event) time.Time {
 }
 
 // between yields the wanted observations from one time up to, but excluding, another.
-func (s *storedObservations) between(from, end time.Time, isWanted func(admin.Event) bool) iter.Seq[admin.Event] {
-	return func(yield func(admin.Event) bool) {
+func (s *storedObservations) between(from, end time.Time, isWanted func(api.Event) bool) iter.Seq[api.Event] {
+	return func(yield func(api.Event) bool) {
 		s.reader.Refresh()
 		for e := range s.reader.EventsOf(s.replica, from, end.Add(-time.Millisecond)) {
 			if isWanted(e) && !yield(e) {
@@ -55,7 +55,7 @@ func (s *storedObservations) between(from, end time.Time, isWanted func(admin.Ev
 // around returns the last observations before a time and the first after it, as far as they precede the end.
 // It reads no further back than since, unless that is zero. The result then starts with the observations
 // that began the conditions of that time.
-func (s *storedObservations) around(since, t, end time.Time) []admin.Event {
+func (s *storedObservations) around(since, t, end time.Time) []api.Event {
 	const day = 24 * time.Hour
 	if next := t.Truncate(time.Hour).Add(2 * time.Hour); next.Before(end) {
 		end = next
@@ -92,19 +92,19 @@ func (s *storedObservations) around(since, t, end time.Time) []admin.Event {
 }
 
 // lastingAt returns the observations that began the conditions just before a time, oldest first.
-func (s *storedObservations) lastingAt(t time.Time) []admin.Event {
+func (s *storedObservations) lastingAt(t time.Time) []api.Event {
 	picture := s.reader.At(t.Add(-time.Millisecond)).Of(s.replica)
 	if len(picture) == 0 {
 		return nil
 	}
 	list := picture[picture.Replicas()[0]].Sorted()
-	slices.SortStableFunc(list, func(a, b admin.Event) int { return a.Time.Compare(b.Time) })
-	return slices.DeleteFunc(list, func(e admin.Event) bool { return !observation.IsListed(&e) })
+	slices.SortStableFunc(list, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
+	return slices.DeleteFunc(list, func(e api.Event) bool { return !observation.IsListed(&e) })
 }
 
 // observationsAround returns the observations that a query about a time needs, oldest first. See
 // storedObservations.around for since.
-func (l *Log) observationsAround(since, t time.Time) []admin.Event {
+func (l *Log) observationsAround(since, t time.Time) []api.Event {
 	inMemory, _ := l.entries.observationsFrom(0)
 	return slices.Concat(l.entries.stored.around(since, t, startOf(inMemory)), inMemory)
 }

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -20,7 +20,7 @@ import (
 )
 
 // viewAt returns a view in which the given workers are unreachable, and all but "gone" are registered.
-func viewAt(clock string, conditions []admin.Event, unreachable ...fsm.JVMRoute) *View {
+func viewAt(clock string, conditions []api.Event, unreachable ...fsm.JVMRoute) *View {
 	return &View{At: historytest.At(clock), Index: 6, Conditions: conditions, Unreachable: unreachable,
 		Cause:        func(fsm.JVMRoute) string { return "timeout" },
 		RegisteredAt: func(fsm.JVMRoute) time.Time { return time.Time{} },
@@ -43,7 +43,7 @@ func TestObservationsSurviveARestart(t *testing.T) {
 		l.Reset(6)
 		news := l.Observe(viewAt("21:20:00", nil))
 		historytest.Observe(t, dir, replica, "21:20:00") // the same start on disk must not be listed twice
-		events, err := l.Stream(t.Context(), admin.Since{Moment: "2026-11-24T21:02:00Z", Seen: true}, 6)
+		events, err := l.Stream(t.Context(), api.Since{Moment: "2026-11-24T21:02:00Z", Seen: true}, 6)
 		if err != nil || len(news) != 1 {
 			t.Fatal(news, err)
 		}
@@ -54,12 +54,12 @@ func TestObservationsSurviveARestart(t *testing.T) {
 		if strings.Join(got, ", ") != want {
 			t.Errorf("%s: %s\nwant %s", replica, strings.Join(got, ", "), want)
 		}
-		h, err := l.History(raftnode.Applied{Index: 6, State: state}, admin.HistoryQuery{Until: "2026-11-24T21:09:00Z"})
-		if err != nil || !slices.ContainsFunc(h.Lost, func(s admin.Span) bool { return s.Name == "app-2" && s.To != nil && s.To.Sub(s.From) == 70*time.Second }) {
+		h, err := l.History(raftnode.Applied{Index: 6, State: state}, api.HistoryQuery{Until: "2026-11-24T21:09:00Z"})
+		if err != nil || !slices.ContainsFunc(h.Lost, func(s api.Span) bool { return s.Name == "app-2" && s.To != nil && s.To.Sub(s.From) == 70*time.Second }) {
 			t.Errorf("%s: %+v, %v", replica, h.Lost, err)
 		}
-		all, _ := l.History(raftnode.Applied{Index: 6, State: state}, admin.HistoryQuery{Until: "2026-11-24T21:09:00Z", Observations: true})
-		isOutage := func(h admin.Happening) bool { return h.Op == observation.Unavailable }
+		all, _ := l.History(raftnode.Applied{Index: 6, State: state}, api.HistoryQuery{Until: "2026-11-24T21:09:00Z", Observations: true})
+		isOutage := func(h api.Happening) bool { return h.Op == observation.Unavailable }
 		if slices.ContainsFunc(h.Events, isOutage) || !slices.ContainsFunc(all.Events, isOutage) {
 			t.Errorf("%s: outages must be listed only on request", replica)
 		}
@@ -68,18 +68,18 @@ func TestObservationsSurviveARestart(t *testing.T) {
 
 func TestConditionsBeginAndEndOnce(t *testing.T) {
 	o := observer{name: "lb1", seen: true}
-	full := admin.Event{Op: observation.Problem, Code: "disk_full", Peer: "lb2", Detail: "1% free"}
+	full := api.Event{Op: observation.Problem, Code: "disk_full", Peer: "lb2", Detail: "1% free"}
 	fuller := full
 	fuller.Detail = "0% free"
-	refused := admin.Event{Op: observation.Problem, Code: "worker_refused", Route: "gone"}
+	refused := api.Event{Op: observation.Problem, Code: "worker_refused", Route: "gone"}
 	for _, c := range []struct {
 		view *View
 		want string
 	}{
-		{viewAt("21:00:00", []admin.Event{full, fuller}, "gone"), "LOST gone timeout; PROBLEM lb2 1% free"},
-		{viewAt("21:01:00", []admin.Event{fuller}), "GONE gone "},
-		{viewAt("21:02:00", []admin.Event{refused}), "PROBLEM gone ; SOLVED lb2 after 2m"},
-		{viewAt("21:03:00", []admin.Event{refused}), ""}, // a problem can concern a worker that is not registered
+		{viewAt("21:00:00", []api.Event{full, fuller}, "gone"), "LOST gone timeout; PROBLEM lb2 1% free"},
+		{viewAt("21:01:00", []api.Event{fuller}), "GONE gone "},
+		{viewAt("21:02:00", []api.Event{refused}), "PROBLEM gone ; SOLVED lb2 after 2m"},
+		{viewAt("21:03:00", []api.Event{refused}), ""}, // a problem can concern a worker that is not registered
 	} {
 		if got := formatEvents(o.record(c.view)); got != c.want {
 			t.Errorf("%v: %q, want %q", c.view.At, got, c.want)
@@ -112,7 +112,7 @@ func TestQueriesSeeFilesThatHaveGrown(t *testing.T) {
 func TestFullPageDoesNotHideEarlierObservations(t *testing.T) {
 	dir := t.TempDir()
 	historytest.Observe(t, dir, "lb1", "08:00:00").Stop("08:00:01", 1)
-	historytest.Observe(t, dir, "lb1", "20:00:00").See("20:00:01", 1, slices.Repeat([]admin.Event{{Op: observation.Member}}, maxStoredObservations)...)
+	historytest.Observe(t, dir, "lb1", "20:00:00").See("20:00:01", 1, slices.Repeat([]api.Event{{Op: observation.Member}}, maxStoredObservations)...)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(historytest.At("21:00:00")))
 		l := New(dir, "lb1", slog.New(slog.DiscardHandler))
@@ -123,8 +123,8 @@ func TestFullPageDoesNotHideEarlierObservations(t *testing.T) {
 
 func TestQueryWithAStartReadsNoEarlierFiles(t *testing.T) {
 	dir := t.TempDir()
-	leader := admin.Event{Op: observation.Leader, Peer: "lb2", Term: 2}
-	lost := admin.Event{Op: observation.Lost, Route: "w1"}
+	leader := api.Event{Op: observation.Leader, Peer: "lb2", Term: 2}
+	lost := api.Event{Op: observation.Lost, Route: "w1"}
 	historytest.Observe(t, dir, "lb1", "08:00:00").See("08:00:01", 1, leader, lost).Stop("20:30:00", 1)
 	damaged := filepath.Join(dir, observation.DirName, fmt.Sprint(historytest.At("07:00:00").UnixMilli(), "-00000000.obs"))
 	if err := os.WriteFile(damaged, []byte("reading this causes a warning\n"), 0o600); err != nil {
@@ -135,14 +135,14 @@ func TestQueryWithAStartReadsNoEarlierFiles(t *testing.T) {
 		l := New(dir, "lb1", slog.New(slog.DiscardHandler))
 		l.Observe(viewAt("21:00:00", nil))
 		current := raftnode.Applied{Index: 6, State: fsm.New()}
-		h, err := l.History(current, admin.HistoryQuery{Since: "1h"})
+		h, err := l.History(current, api.HistoryQuery{Since: "1h"})
 		if err != nil || len(h.Leaders) != 1 || len(h.Lost) != 1 || !h.Lost[0].From.Equal(historytest.At("08:00:01")) {
 			t.Errorf("the earlier conditions must be known: %+v, %v", h, err)
 		}
 		wantEqual(t, "events of the last hour", len(h.Events), 1)
 		wantEqual(t, "warnings", len(l.entries.stored.reader.Warnings()), 0)
 
-		h, _ = l.History(current, admin.HistoryQuery{})
+		h, _ = l.History(current, api.HistoryQuery{})
 		wantEqual(t, "all events", len(h.Events), 4)
 		wantEqual(t, "warnings without a start", len(l.entries.stored.reader.Warnings()), 1)
 	})

@@ -4,15 +4,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 )
 
 // leaderSpans returns the leadership periods in the given time range. The "seen" argument holds
 // this replica's observations, oldest first.
-func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
-	list := []admin.Span{}
+func leaderSpans(seen []api.Event, from, to time.Time) []api.Span {
+	list := []api.Span{}
 	var term uint64 // of the last span
 	for _, v := range seen {
 		endsObserving := v.Op == observation.Shutdown || v.Op == observation.Unobserved
@@ -28,7 +28,7 @@ func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 		if v.Op != "LEADER" {
 			continue
 		}
-		list = append(list, admin.Span{Name: v.Peer, Detail: v.Detail, From: v.Time})
+		list = append(list, api.Span{Name: v.Peer, Detail: v.Detail, From: v.Time})
 		term = v.Term
 	}
 	return overlappingSpans(list, from, to)
@@ -37,8 +37,8 @@ func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 // unreachableSpans returns the periods in the given time range in which workers and replicas were
 // unreachable from this replica. The "news" argument holds events from the Raft log; they are
 // needed to end the period of a worker that was removed without recovering.
-func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span {
-	list := []admin.Span{}
+func unreachableSpans(seen, news []api.Event, from, to time.Time) []api.Span {
+	list := []api.Span{}
 	open := map[string]int{} // each ongoing period's position in the list, by worker or replica name
 	hasRecovered := map[int]bool{}
 	for _, v := range seen {
@@ -47,7 +47,7 @@ func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span
 		switch {
 		case v.Op == "LOST" && !isOpen: // a flapping worker is reported again
 			open[name] = len(list)
-			list = append(list, admin.Span{Name: name, Detail: v.Detail, From: v.Time})
+			list = append(list, api.Span{Name: name, Detail: v.Detail, From: v.Time})
 		case v.Op == "BACK" && isOpen:
 			list[i].To, hasRecovered[i] = new(v.Time), true
 			delete(open, name)
@@ -82,6 +82,6 @@ func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span
 var outageEndingOps = []string{fsm.EventRemove, fsm.EventDrop, fsm.EventExpire, fsm.EventEvict, fsm.EventConfig}
 
 // overlappingSpans returns the spans that overlap the given time range.
-func overlappingSpans(list []admin.Span, from, to time.Time) []admin.Span {
-	return slices.DeleteFunc(list, func(s admin.Span) bool { return s.From.After(to) || (s.To != nil && s.To.Before(from)) })
+func overlappingSpans(list []api.Span, from, to time.Time) []api.Span {
+	return slices.DeleteFunc(list, func(s api.Span) bool { return s.From.After(to) || (s.To != nil && s.To.Before(from)) })
 }

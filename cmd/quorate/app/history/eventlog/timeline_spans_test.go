@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 )
 
 func TestSpansEndWhereTheReplicaStopsObserving(t *testing.T) {
 	at := func(minute int) time.Time { return time.Date(2026, 11, 24, 21, minute, 0, 0, time.UTC) }
 	for _, stop := range []string{observation.Shutdown, observation.Unobserved} {
-		seen := []admin.Event{
+		seen := []api.Event{
 			{Op: "LEADER", Peer: "lb1", Time: at(0)},
 			{Op: "BACK", Route: "w1", Time: at(0)},
 			{Op: "LOST", Route: "w1", Time: at(1)},
@@ -24,9 +24,9 @@ func TestSpansEndWhereTheReplicaStopsObserving(t *testing.T) {
 			{Op: "LEADER", Peer: "lb2", Time: at(7)},
 			{Op: "LOST", Route: "w2", Time: at(8)},
 		}
-		news := []admin.Event{{Op: "CONFIG", Route: "w1", Time: at(3)}, {Op: "EXPIRE", Route: "w2", Time: at(3)}, {Op: "EXPIRE", Route: "w3", Time: at(6)}}
-		wantEqual(t, stop, leaderSpans(seen, at(0), at(9)), []admin.Span{{Name: "lb1", From: at(0), To: new(at(5))}, {Name: "lb2", From: at(7)}})
-		wantEqual(t, stop, unreachableSpans(seen, news, at(0), at(9)), []admin.Span{
+		news := []api.Event{{Op: "CONFIG", Route: "w1", Time: at(3)}, {Op: "EXPIRE", Route: "w2", Time: at(3)}, {Op: "EXPIRE", Route: "w3", Time: at(6)}}
+		wantEqual(t, stop, leaderSpans(seen, at(0), at(9)), []api.Span{{Name: "lb1", From: at(0), To: new(at(5))}, {Name: "lb2", From: at(7)}})
+		wantEqual(t, stop, unreachableSpans(seen, news, at(0), at(9)), []api.Span{
 			{Name: "w1", From: at(1), To: new(at(4))},
 			{Name: "w2", From: at(1), To: new(at(3))},
 			{Name: "w3", From: at(1), To: new(at(5))},

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
@@ -85,7 +85,7 @@ func TestEveryFormHasTheSameObservations(t *testing.T) {
 
 func TestRedactedObservationsMatchTheEntries(t *testing.T) {
 	dir := historytest.Incident(t)
-	historytest.Observe(t, dir, "paris", "21:20:00").See("21:20:01", 6, admin.Event{Op: "LOST", Peer: "rome"}, admin.Event{Op: "TRANSFER", Source: "cli:ops"})
+	historytest.Observe(t, dir, "paris", "21:20:00").See("21:20:01", 6, api.Event{Op: "LOST", Peer: "rome"}, api.Event{Op: "TRANSFER", Source: "cli:ops"})
 	original := open(t, dir)
 	h := open(t, writeFile(t, func(w io.Writer) error { return original.Export(w, true) }))
 	for _, name := range []string{"app-1", "paris", "rome", "ops", "/shop", "/wiki", "refused"} {

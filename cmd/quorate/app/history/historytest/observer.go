@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 )
@@ -31,16 +31,16 @@ func Observe(t testing.TB, dir, replica, clock string) *Observer {
 	t.Helper()
 	o := &Observer{t, observation.NewStore(dir, replica, observation.Retention{}, slog.New(slog.DiscardHandler)), At(clock)}
 	t.Cleanup(o.store.Close)
-	return o.See(clock, 0, admin.Event{Op: observation.Start, Detail: "version 1"})
+	return o.See(clock, 0, api.Event{Op: observation.Start, Detail: "version 1"})
 }
 
 // See keeps observing until a time, and then records events at a log index.
-func (o *Observer) See(clock string, index uint64, events ...admin.Event) *Observer {
+func (o *Observer) See(clock string, index uint64, events ...api.Event) *Observer {
 	o.t.Helper()
 	for at := At(clock); o.now.Before(at); o.now = o.now.Add(time.Second) {
 		o.store.Add(o.now, nil)
 	}
-	var stamped []admin.Event
+	var stamped []api.Event
 	for _, e := range events {
 		e.Time, e.Index = o.now, index
 		stamped = append(stamped, e)
@@ -91,26 +91,26 @@ func Incident(t testing.TB) string {
 	p.Add(5, "21:06:00", fsm.Command{Origin: fsm.FromOperator, Replica: "lb1", Source: "cli:ops", Op: fsm.OpHold, Route: "blog-1", By: "ops", Reason: Markup})
 	p.Add(6, "21:07:30", fsm.Command{Origin: fsm.FromOperator, Replica: "lb1", Source: "cli:ops", Op: fsm.OpRelease, Route: "blog-1", By: "ops"})
 	dir := p.Close()
-	lost := func(worker string) admin.Event {
-		return admin.Event{Op: observation.Lost, Route: worker, Detail: "connection refused"}
+	lost := func(worker string) api.Event {
+		return api.Event{Op: observation.Lost, Route: worker, Detail: "connection refused"}
 	}
-	back := func(worker string) admin.Event { return admin.Event{Op: observation.Back, Route: worker} }
+	back := func(worker string) api.Event { return api.Event{Op: observation.Back, Route: worker} }
 	traffic := func(path string, failed uint64) observation.Traffic {
 		return observation.Traffic{Context: path, Requests: 100, ServerErrors: failed}
 	}
 	for _, r := range []struct{ name, crash, recovery string }{{"lb1", "21:03:10", "21:04:20"}, {"lb2", "21:03:12", "21:04:22"}} {
-		o := Observe(t, dir, r.name, "21:00:00").See("21:00:00", 1, admin.Event{Op: observation.Leader, Peer: "lb1", Term: 4})
+		o := Observe(t, dir, r.name, "21:00:00").See("21:00:00", 1, api.Event{Op: observation.Leader, Peer: "lb1", Term: 4})
 		o.Count("21:00:00", traffic("/shop", 0), traffic("/blog", 0), traffic("/wiki", 0))
 		if r.name == "lb2" {
 			o.See("21:01:10", 4, lost("app-1")).See("21:01:30", 4, back("app-1"))
 		}
-		o.See(r.crash, 4, lost("app-1"), lost("app-2"), admin.Event{Op: observation.Unavailable, Context: "/shop", Detail: "app-1 unreachable, app-2 unreachable"})
+		o.See(r.crash, 4, lost("app-1"), lost("app-2"), api.Event{Op: observation.Unavailable, Context: "/shop", Detail: "app-1 unreachable, app-2 unreachable"})
 		o.Count("21:03:00", traffic("/shop", 80))
-		o.See(r.recovery, 4, back("app-1"), back("app-2"), admin.Event{Op: observation.Available, Context: "/shop"})
+		o.See(r.recovery, 4, back("app-1"), back("app-2"), api.Event{Op: observation.Available, Context: "/shop"})
 		o.Count("21:04:00", traffic("/shop", 30))
-		o.See("21:06:01", 5, admin.Event{Op: observation.Unavailable, Context: "/blog", Detail: "blog-1 held"})
+		o.See("21:06:01", 5, api.Event{Op: observation.Unavailable, Context: "/blog", Detail: "blog-1 held"})
 		o.Count("21:06:00", traffic("/blog", 100))
-		o.See("21:07:31", 6, admin.Event{Op: observation.Available, Context: "/blog"})
+		o.See("21:07:31", 6, api.Event{Op: observation.Available, Context: "/blog"})
 		o.Count("21:08:00", traffic("/blog", 20))
 		o.Stop("21:10:00", 6)
 		o.store.Close() // Windows keeps listing a deleted file while it is open

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -51,9 +51,9 @@ type Episode struct {
 	BeforeEnd   []Precedent `json:"before_end"`
 
 	// LastChange is the last change by an operator or by quorate that can concern the episode.
-	LastChange *admin.Event `json:"last_change,omitempty"`
+	LastChange *api.Event `json:"last_change,omitempty"`
 	// LastWorkerEvent is what happened last to the worker that most sessions left, before they did.
-	LastWorkerEvent *admin.Event `json:"last_worker_event,omitempty"`
+	LastWorkerEvent *api.Event `json:"last_worker_event,omitempty"`
 
 	run          *run // set for moved sessions and refusals
 	isBackground bool // see isRoutineRefusal
@@ -61,7 +61,7 @@ type Episode struct {
 
 // A Precedent is an event. Equal observations of several replicas are one.
 type Precedent struct {
-	admin.Event
+	api.Event
 	SeenBy []string `json:"seen_by,omitempty"`
 }
 
@@ -176,8 +176,8 @@ func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) A
 		}
 		a.Episodes = append(a.Episodes, Episode{Interval: c.Interval, Ongoing: c.Ongoing, IsOutage: true, What: what + " (" + c.Witnesses() + ")"})
 	}
-	relevance := sync.OnceValue(func() func(*admin.Event) bool { return b.relevanceFor(id) }) // it visits every worker
-	a.Episodes = append(a.Episodes, b.moveEpisodes(minutes, func(e *admin.Event) bool { return relevance()(e) })...)
+	relevance := sync.OnceValue(func() func(*api.Event) bool { return b.relevanceFor(id) }) // it visits every worker
+	a.Episodes = append(a.Episodes, b.moveEpisodes(minutes, func(e *api.Event) bool { return relevance()(e) })...)
 	a.Episodes = append(a.Episodes, b.refusalEpisodes(minutes)...)
 	a.Episodes = append(a.Episodes, b.errorEpisodes(inPeriod, a.Episodes, usual)...)
 	slices.SortStableFunc(a.Episodes, func(x, y Episode) int { return x.From.Compare(y.From) })
@@ -248,7 +248,7 @@ func (b *builder) errorEpisodes(minutes []Minute, known []Episode, usualClientEr
 func (b *builder) addPrecedents(a *Application) {
 	isRelevant := b.relevanceFor(a.id)
 	var covered []Interval // by the lists so far
-	isNews := func(e *admin.Event) bool {
+	isNews := func(e *api.Event) bool {
 		isCovered := slices.ContainsFunc(covered, func(i Interval) bool { return !e.Time.Before(i.From) && !e.Time.After(i.To) })
 		return isRelevant(e) && !(isCovered && isRoutine(e))
 	}
@@ -273,7 +273,7 @@ func (b *builder) addPrecedents(a *Application) {
 }
 
 // isRoutine reports whether an event is of a kind that every start of a worker or a replica has.
-func isRoutine(e *admin.Event) bool {
+func isRoutine(e *api.Event) bool {
 	switch e.Op {
 	case fsm.EventConfig, fsm.EventEnable, fsm.EventStatus:
 		return history.IsByWorker(e) && !e.Refused
@@ -285,7 +285,7 @@ func isRoutine(e *admin.Event) bool {
 
 // relevanceFor returns a filter for the events that can concern an application: its own, those of its
 // workers, and those of the whole cluster.
-func (b *builder) relevanceFor(id appid.ID) func(*admin.Event) bool {
+func (b *builder) relevanceFor(id appid.ID) func(*api.Event) bool {
 	workers := map[string]bool{}
 	for _, s := range b.states {
 		for _, n := range s.Nodes() {
@@ -301,7 +301,7 @@ func (b *builder) relevanceFor(id appid.ID) func(*admin.Event) bool {
 			workers[e.Route] = true
 		}
 	}
-	return func(e *admin.Event) bool {
+	return func(e *api.Event) bool {
 		if e.Route != "" {
 			return workers[e.Route] && (e.Context == "" || e.Context == string(id.Path))
 		}
@@ -311,13 +311,13 @@ func (b *builder) relevanceFor(id appid.ID) func(*admin.Event) bool {
 
 // precedents returns the last relevant events of an interval. Changes by operators are never displaced by
 // other events. An observation belongs to the interval if the first replica made it then.
-func (b *builder) precedents(i Interval, isRelevant func(*admin.Event) bool) []Precedent {
+func (b *builder) precedents(i Interval, isRelevant func(*api.Event) bool) []Precedent {
 	wider := Interval{i.From.Add(-observation.DetectionDelay), i.To.Add(observation.DetectionDelay)}
 	events := b.events
 	if i.From.Before(b.From.Add(-lookBack)) { // the episode has started long before the period
 		events = b.eventsIn(wider)
 	}
-	first, _ := slices.BinarySearchFunc(events, wider.From, func(e admin.Event, t time.Time) int { return e.Time.Compare(t) })
+	first, _ := slices.BinarySearchFunc(events, wider.From, func(e api.Event, t time.Time) int { return e.Time.Compare(t) })
 	type sighting struct {
 		key observation.Key
 		op  string

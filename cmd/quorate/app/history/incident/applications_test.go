@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -34,7 +34,7 @@ func TestEpisodeEndsWithAPauseOrAnotherSymptom(t *testing.T) {
 	failing := observation.Traffic{Context: "/shop", Requests: 10, ServerErrors: 10}
 	historytest.Observe(t, dir, "lb1", "21:00:00").Count("21:00:00", failing).Count("21:02:00", failing).
 		Count("21:03:00", observation.Traffic{Context: "/shop", Requests: 10, ClientErrors: 10}).
-		See("21:05:00", 1, admin.Event{Op: observation.Unavailable, Context: "/shop", Detail: "w1 slow", Flapping: true}).Stop("21:06:00", 1)
+		See("21:05:00", 1, api.Event{Op: observation.Unavailable, Context: "/shop", Detail: "w1 slow", Flapping: true}).Stop("21:06:00", 1)
 	wantText(t, build(t, dir, "21:00:00", "21:06:00"),
 		"21:00:00 to 21:01:00 (1m): many failed requests In those minutes, 10 of 10 requests failed Before and in its first minute:",
 		"21:02:00 to 21:03:00 (1m): many failed requests",
@@ -43,12 +43,12 @@ func TestEpisodeEndsWithAPauseOrAnotherSymptom(t *testing.T) {
 }
 
 func TestPrecedentsAreTheListedEventsUpToTheEnd(t *testing.T) {
-	seen := func(clock, op, code string) admin.Event {
-		return admin.Event{Time: historytest.At(clock), Op: op, Code: code, Route: "w1", Replica: "lb1", Position: -1}
+	seen := func(clock, op, code string) api.Event {
+		return api.Event{Time: historytest.At(clock), Op: op, Code: code, Route: "w1", Replica: "lb1", Position: -1}
 	}
 	registered := fsm.New().PreviewAll([]fsm.Command{historytest.Config("w1", "", "http://10.0.0.1:80")})
 	deployed := registered.PreviewAll([]fsm.Command{historytest.Enable("w1", "/shop")})
-	b := builder{states: []*fsm.State{deployed, registered}, events: []admin.Event{
+	b := builder{states: []*fsm.State{deployed, registered}, events: []api.Event{
 		seen("21:00:01", observation.Lost, ""),
 		seen("21:00:02", observation.Lost, ""),
 		seen("21:00:03", observation.Checked, ""),

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -109,14 +109,14 @@ func (b *builder) sightings() (list []Condition) {
 	for _, span := range b.spans {
 		cut := b.cut(Interval{span.From, span.To})
 		open := b.observations.At(cut.From)[span.Replica].After(nil)
-		end := func(begin admin.Event, to time.Time, isOngoing bool) {
+		end := func(begin api.Event, to time.Time, isOngoing bool) {
 			isOrdinary := begin.Op == observation.Leader && begin.Peer != ""
 			if observation.IsListed(&begin) && !isOrdinary {
 				list = append(list, Condition{Interval: Interval{begin.Time, to}, Ongoing: isOngoing, What: observation.Describe(&begin), Op: begin.Op, Route: begin.Route,
 					Context: begin.Context, Alias: begin.Alias, Peer: begin.Peer, Detail: cmp.Or(begin.Brief, begin.Detail), Flapping: begin.Flapping, SeenBy: []string{span.Replica}, key: observation.KeyOf(&begin)})
 			}
 		}
-		var observed []admin.Event
+		var observed []api.Event
 		for _, e := range b.events {
 			isOwnObservation := e.Position < 0 && e.Replica == span.Replica
 			if isOwnObservation && e.Time.After(cut.From) && !e.Time.After(cut.To) {

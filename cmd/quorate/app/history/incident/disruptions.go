@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -73,11 +73,11 @@ func (b *builder) episodeOf(r *run, what string) Episode {
 
 // moveEpisodes returns the times in which sessions left an application's workers. Other routes are
 // those of stale cookies, or of another application's cookies, which browsers send all the time.
-func (b *builder) moveEpisodes(minutes []Minute, isRelevant func(*admin.Event) bool) (list []Episode) {
+func (b *builder) moveEpisodes(minutes []Minute, isRelevant func(*api.Event) bool) (list []Episode) {
 	var runs []run
 	for _, m := range minutes {
 		for _, move := range m.Moves {
-			if move.Sessions > 0 && move.Worker != "" && isRelevant(&admin.Event{Route: move.Worker}) {
+			if move.Sessions > 0 && move.Worker != "" && isRelevant(&api.Event{Route: move.Worker}) {
 				runs = b.extendRuns(runs, &m, move.First, move.Sessions, counters.Disruptions{Moves: []counters.Move{move}})
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -92,7 +92,7 @@ func TestFirstScreenNamesApplicationSymptomAndCause(t *testing.T) {
 			func(s *fsm.Settings) { s.Applications[0].HealthCheck.Timeout = 300 },
 			func(m *testMinute) {
 				if m.number == 3 {
-					m.observer.See(m.clock(15), 6, admin.Event{Op: observation.Failing, Route: "w2", Context: "/shop", Detail: "timeout"})
+					m.observer.See(m.clock(15), 6, api.Event{Op: observation.Failing, Route: "w2", Context: "/shop", Detail: "timeout"})
 					m.move("w2", 19, 25)
 				} else if m.number > 3 {
 					m.move("w2", 0, 60)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/internal/outcome"
@@ -58,7 +58,7 @@ func TestEpisodesFollowFromOutcomes(t *testing.T) {
 		dir := newHistory(t)
 		o := historytest.Observe(t, dir, "lb1", "21:00:00")
 		if c.hasOutage {
-			o.See("21:00:01", 1, admin.Event{Op: observation.Unavailable, Context: "/shop"}).See("21:00:05", 1, admin.Event{Op: observation.Available, Context: "/shop"})
+			o.See("21:00:01", 1, api.Event{Op: observation.Unavailable, Context: "/shop"}).See("21:00:05", 1, api.Event{Op: observation.Available, Context: "/shop"})
 		}
 		c.minute.Context, c.minute.Requests = "/shop", 1000
 		c.minute.Outcomes[outcome.Served] = 1000 - c.minute.Outcomes.Total()

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/outcome"
@@ -120,12 +120,12 @@ func (b *builder) isRoutineRefusal(e *Episode) bool {
 }
 
 // addLastEvents sets LastChange and LastWorkerEvent. The episode has started by the given time.
-func (b *builder) addLastEvents(e *Episode, started time.Time, isRelevant func(*admin.Event) bool) {
+func (b *builder) addLastEvents(e *Episode, started time.Time, isRelevant func(*api.Event) bool) {
 	before := Interval{e.From.Add(-lookBack), started}
 	if e.run != nil { // its start is exact, and a limit or a timeout can take long to have an effect
 		before = Interval{To: e.From}
 	}
-	e.LastChange = b.lastEvent(before, func(c *admin.Event) bool {
+	e.LastChange = b.lastEvent(before, func(c *api.Event) bool {
 		if e.What == requestsRefused {
 			return isSettingsChange(c)
 		}
@@ -137,7 +137,7 @@ func (b *builder) addLastEvents(e *Episode, started time.Time, isRelevant func(*
 	const observationLag = 2 * time.Second // a replica records its view every second
 	most := e.movesBySize()[0]
 	first := time.UnixMilli(most.First)
-	last := b.lastEvent(Interval{first.Add(-lookBack), first.Add(observationLag)}, func(c *admin.Event) bool {
+	last := b.lastEvent(Interval{first.Add(-lookBack), first.Add(observationLag)}, func(c *api.Event) bool {
 		return c.Route == most.Worker && c.Code == "" && observation.IsListed(c) && isRelevant(c)
 	})
 	if last != e.LastChange {
@@ -145,11 +145,11 @@ func (b *builder) addLastEvents(e *Episode, started time.Time, isRelevant func(*
 	}
 }
 
-func isSettingsChange(e *admin.Event) bool { return e.Op == fsm.EventSettings && !e.Refused }
+func isSettingsChange(e *api.Event) bool { return e.Op == fsm.EventSettings && !e.Refused }
 
 // lastEvent returns the last matching event of an interval, including its ends, or nil.
-func (b *builder) lastEvent(i Interval, matches func(*admin.Event) bool) *admin.Event {
-	end, _ := slices.BinarySearchFunc(b.events, i.To.Add(1), func(e admin.Event, t time.Time) int { return e.Time.Compare(t) })
+func (b *builder) lastEvent(i Interval, matches func(*api.Event) bool) *api.Event {
+	end, _ := slices.BinarySearchFunc(b.events, i.To.Add(1), func(e api.Event, t time.Time) int { return e.Time.Compare(t) })
 	for at := end - 1; at >= 0 && !b.events[at].Time.Before(i.From); at-- {
 		if matches(&b.events[at]) {
 			return &b.events[at]

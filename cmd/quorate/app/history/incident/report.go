@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -29,7 +29,7 @@ type Report struct {
 	Unaffected   int           `json:"unaffected"`   // the number of other applications that had requests
 	Holds        []Hold        `json:"holds"`        // the drains and holds from before the period, oldest first
 	Conditions   []Condition   `json:"conditions"`   // what the replicas observed, by its start
-	Changes      []admin.Event `json:"changes"`      // the log entries and the replicas' starts and stops, oldest first
+	Changes      []api.Event   `json:"changes"`      // the log entries and the replicas' starts and stops, oldest first
 
 	// The numbers of items beyond the limits of the lists.
 	OmittedApplications int `json:"omitted_applications,omitempty"`
@@ -65,11 +65,11 @@ type builder struct {
 	warnings     []string
 
 	spans  []observation.Span
-	events []admin.Event // all kinds, from lookBack before the period, oldest first
-	states []*fsm.State  // at the start and the end of the period, as far as they are known
+	events []api.Event  // all kinds, from lookBack before the period, oldest first
+	states []*fsm.State // at the start and the end of the period, as far as they are known
 
 	// selected has the result of relevanceFor for each selected application. It is nil without a selector.
-	selected map[appid.ID]func(*admin.Event) bool
+	selected map[appid.ID]func(*api.Event) bool
 }
 
 // Build returns the report for a period. A selector other than the zero ID limits it to what can
@@ -103,7 +103,7 @@ func Build(entries *archive.Reader, observations *observation.Reader, from, to t
 }
 
 // eventsIn returns the changes that are not routine and the observations of an interval, oldest first.
-func (b *builder) eventsIn(i Interval) (list []admin.Event) {
+func (b *builder) eventsIn(i Interval) (list []api.Event) {
 	first, err := history.Moment{Time: i.From}.FirstIn(b.entries)
 	last, lastErr := history.Moment{Time: i.To}.LastIn(b.entries)
 	if err == nil && lastErr == nil && first <= last {
@@ -112,14 +112,14 @@ func (b *builder) eventsIn(i Interval) (list []admin.Event) {
 				b.warnings = append(b.warnings, err.Error())
 				continue
 			}
-			list = append(list, slices.DeleteFunc(history.Events(&rec, 0), func(e admin.Event) bool { return history.Routine(e.Op, e.Detail) })...)
+			list = append(list, slices.DeleteFunc(history.Events(&rec, 0), func(e api.Event) bool { return history.Routine(e.Op, e.Detail) })...)
 		}
 		if begin, gap := b.entries.BehindGap(max(first, history.FirstIndex(b.entries)), last); gap.To != 0 && begin > first {
 			b.warnings = append(b.warnings, "some log entries of this period are missing; see `quorate replay info`")
 		}
 	}
 	list = slices.AppendSeq(list, b.observations.Events(i.From, i.To))
-	slices.SortStableFunc(list, func(a, b admin.Event) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(list, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
 	return list
 }
 
@@ -133,8 +133,8 @@ func earliest(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b
 
 // changes returns the log entries of the period, and the changes of the replicas. If there are too many, those of
 // operators and of quorate itself take precedence over workers' messages.
-func (b *builder) changes() (list []admin.Event, omitted int) {
-	list = []admin.Event{}
+func (b *builder) changes() (list []api.Event, omitted int) {
+	list = []api.Event{}
 	elections := map[uint64]bool{} // by term, because each replica observes the same one
 	for _, e := range b.events {
 		if e.Op == observation.Leader {
@@ -149,11 +149,11 @@ func (b *builder) changes() (list []admin.Event, omitted int) {
 			list = append(list, e)
 		}
 	}
-	return keepFirst(list, maxChanges, func(x, y admin.Event) int { return cmp.Compare(rank(&x), rank(&y)) })
+	return keepFirst(list, maxChanges, func(x, y api.Event) int { return cmp.Compare(rank(&x), rank(&y)) })
 }
 
 // rank orders events by how likely a reader wants to see them.
-func rank(e *admin.Event) int {
+func rank(e *api.Event) int {
 	switch {
 	case history.IsByWorker(e) || e.Op == fsm.EventForm || e.Op == fsm.EventSchema:
 		return 2

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -123,7 +123,7 @@ func TestReportOmitsNoCaveatOrOldHold(t *testing.T) {
 	p.Add(2, "12:00:01", fsm.Command{Origin: fsm.FromOperator, Source: "cli:ops", Op: fsm.OpHold, Route: "app-1", By: "ops", Reason: historytest.Markup})
 	p.Add(3, "21:05:00", fsm.Command{Origin: fsm.FromOperator, Source: "cli:ops", Op: fsm.OpRelease, Route: "app-1", By: "ops"})
 	dir := p.Close()
-	lost, back := admin.Event{Op: observation.Lost, Route: "app-1"}, admin.Event{Op: observation.Back, Route: "app-1"}
+	lost, back := api.Event{Op: observation.Lost, Route: "app-1"}, api.Event{Op: observation.Back, Route: "app-1"}
 	historytest.Observe(t, dir, "lb1", "21:00:00").See("21:01:00", 2, lost).See("21:02:00", 2, back).
 		Count("21:03:00", observation.Traffic{Requests: 50, ClientErrors: 40}).Stop("21:10:00", 3)
 	historytest.Observe(t, dir, "lb2", "21:00:00").See("21:01:10", 2, lost).See("21:01:15", 2, back).
@@ -162,8 +162,8 @@ func wantEqual[T any](t *testing.T, what string, got, want T) {
 
 func TestReplicaDisagreesOnlyIfItCouldHaveSeenTheCondition(t *testing.T) {
 	dir := newHistory(t)
-	historytest.Observe(t, dir, "lb1", "21:00:00").See("21:00:10", 1, admin.Event{Op: observation.Lost, Peer: "lb2"}).Stop("21:00:30", 1)
-	historytest.Observe(t, dir, "lb1", "21:00:50").See("21:00:55", 1, admin.Event{Op: observation.Leader}).Stop("21:01:00", 1)
+	historytest.Observe(t, dir, "lb1", "21:00:00").See("21:00:10", 1, api.Event{Op: observation.Lost, Peer: "lb2"}).Stop("21:00:30", 1)
+	historytest.Observe(t, dir, "lb1", "21:00:50").See("21:00:55", 1, api.Event{Op: observation.Leader}).Stop("21:01:00", 1)
 	historytest.Observe(t, dir, "lb2", "21:00:00").Stop("21:01:00", 1)
 	historytest.Observe(t, dir, "lb3", "21:00:20").Stop("21:01:00", 1)
 	wantText(t, build(t, dir, "21:00:00", "21:01:00"), "Observations "+
@@ -172,17 +172,17 @@ func TestReplicaDisagreesOnlyIfItCouldHaveSeenTheCondition(t *testing.T) {
 }
 
 func TestEachElectionIsOneChange(t *testing.T) {
-	none := admin.Event{Op: observation.Leader, Term: 4, Position: -1}
+	none := api.Event{Op: observation.Leader, Term: 4, Position: -1}
 	elected := none
 	elected.Peer = "lb1"
-	b := builder{events: []admin.Event{none, elected, none, elected}}
+	b := builder{events: []api.Event{none, elected, none, elected}}
 	changes, _ := b.changes()
-	wantEqual(t, "changes", changes, []admin.Event{elected})
+	wantEqual(t, "changes", changes, []api.Event{elected})
 }
 
 func TestChangesOfOperatorsDisplaceTheOthers(t *testing.T) {
-	drains := slices.Repeat([]admin.Event{{Op: fsm.EventDrain, Source: "cli:ops"}}, maxChanges)
-	others := []admin.Event{{Op: fsm.EventForm}, {Op: fsm.EventSchema}, {Op: fsm.EventConfig, Source: "10.0.0.1"}, {Op: observation.Start, Position: -1}}
+	drains := slices.Repeat([]api.Event{{Op: fsm.EventDrain, Source: "cli:ops"}}, maxChanges)
+	others := []api.Event{{Op: fsm.EventForm}, {Op: fsm.EventSchema}, {Op: fsm.EventConfig, Source: "10.0.0.1"}, {Op: observation.Start, Position: -1}}
 	b := builder{events: slices.Concat(others, drains)}
 	changes, omitted := b.changes()
 	wantEqual(t, "changes", changes, drains)
@@ -198,7 +198,7 @@ func TestHoldsOfAffectedApplicationsDisplaceThoseOfAbsentWorkers(t *testing.T) {
 	}
 	p.Add(maxHolds+1, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/shop"), fsm.Command{Op: fsm.OpHold, Route: "w1"})
 	dir := p.Close()
-	historytest.Observe(t, dir, "lb1", "21:00:00").See("21:00:01", 1, admin.Event{Op: observation.Unavailable, Context: "/shop"})
+	historytest.Observe(t, dir, "lb1", "21:00:00").See("21:00:01", 1, api.Event{Op: observation.Unavailable, Context: "/shop"})
 	wantText(t, build(t, dir, "21:00:00", "21:01:00"), "20:00:00 w1 held and 1 more")
 }
 
@@ -214,6 +214,6 @@ func TestReportWarnsOfMissingEntriesOnlyInItsPeriod(t *testing.T) {
 	from, to := historytest.At("10:00:00"), historytest.At("11:00:00")
 	wantEqual(t, "before the history", build(t, dir, "10:00:00", "11:00:00"), &Report{
 		From: from, To: to, Observers: []observation.Span{}, Unobserved: []Interval{{from, to}},
-		Traffic: []Traffic{}, Applications: []Application{}, Holds: []Hold{}, Conditions: []Condition{}, Changes: []admin.Event{},
+		Traffic: []Traffic{}, Applications: []Application{}, Holds: []Hold{}, Conditions: []Condition{}, Changes: []api.Event{},
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -39,12 +39,12 @@ func observeLargeCluster(t testing.TB, dir string, length time.Duration) (size i
 		var nextChange [largeFlapping]time.Time
 		var isLost [largeFlapping]bool
 		for now := end.Add(-length); !now.After(end); now = now.Add(time.Second + time.Duration(random.IntN(3))*time.Millisecond) {
-			var events []admin.Event
+			var events []api.Event
 			for i := range largeFlapping {
 				if now.Before(nextChange[i]) {
 					continue
 				}
-				e := admin.Event{Op: observation.Back, Route: fmt.Sprint("app-", i), Time: now, Index: uint64(now.Unix()), Detail: "after 25s"}
+				e := api.Event{Op: observation.Back, Route: fmt.Sprint("app-", i), Time: now, Index: uint64(now.Unix()), Detail: "after 25s"}
 				if !isLost[i] {
 					e.Op, e.Detail = observation.Lost, "connection refused"
 				}

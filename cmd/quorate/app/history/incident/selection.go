@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 )
 
@@ -28,7 +28,7 @@ func (b *builder) selectApplications(selector appid.ID, recorded []appid.ID) err
 	for _, d := range deployments {
 		hosts[d.MainHost()] = true
 	}
-	b.selected = map[appid.ID]func(*admin.Event) bool{}
+	b.selected = map[appid.ID]func(*api.Event) bool{}
 	for _, id := range known {
 		isSelected := id.Path == selector.Path && (selector.Host == "" || hosts[id.Host])
 		if isSelected && b.selected[id] == nil {
@@ -47,7 +47,7 @@ func (b *builder) selectApplications(selector appid.ID, recorded []appid.ID) err
 // isSelected reports whether something that happened to a worker or a context belongs in the report.
 // If both are empty, it concerns the whole cluster.
 func (b *builder) isSelected(route, alias, context string) bool {
-	e := &admin.Event{Route: route, Alias: alias, Context: context}
+	e := &api.Event{Route: route, Alias: alias, Context: context}
 	for _, isRelevant := range b.selected {
 		if isRelevant(e) {
 			return true

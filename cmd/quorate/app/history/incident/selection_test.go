@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -34,7 +34,7 @@ func TestSelectorLimitsEveryPartOfTheReport(t *testing.T) {
 	p.Add(3, "12:02:00", fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, fsm.Command{Op: fsm.OpDrain, Context: "/idle"})
 	p.Add(4, "21:00:00", fsm.Command{Op: fsm.OpDrain, Route: "w2", Context: "/shop"})
 	dir := p.Close()
-	historytest.Observe(t, dir, "lb1", "20:59:59").See("21:00:10", 4, admin.Event{Op: observation.Lost, Route: "w2"}).Count("21:00:00",
+	historytest.Observe(t, dir, "lb1", "20:59:59").See("21:00:10", 4, api.Event{Op: observation.Lost, Route: "w2"}).Count("21:00:00",
 		observation.Traffic{Host: "a.example", Context: "/shop", Requests: 1}, observation.Traffic{Host: "b.example", Context: "/shop", Requests: 2})
 	for selector, want := range map[string][]string{
 		"":                   {"Application", "a.example/shop", "b.example/shop", "w1 /shop held", "/idle drained on all workers", "w2 unreachable", "DRAIN"},

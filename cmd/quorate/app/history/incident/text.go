@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
@@ -186,7 +186,7 @@ func (c Counts) DescribeStandouts() (lines []string) {
 }
 
 // Describe returns one line for an event. The replicas are those that observed it.
-func (presenter) Describe(e admin.Event, seenBy []string) string {
+func (presenter) Describe(e api.Event, seenBy []string) string {
 	subject := strings.Join(textfmt.NonEmpty(e.Route, e.Peer, e.Context), " ")
 	what, detail, author := history.Describe(&e)
 	if len(seenBy) > 0 {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/internal/outcome"
@@ -27,7 +27,7 @@ func TestTextHasEveryPartOfTheReport(t *testing.T) {
 	counts := Counts{Requests: 9, Failed: 9, Outcomes: outcome.Counts{outcome.NoWorker: 9}, Latency: Latency{Slow: 1}, unknownAbandoned: 2}
 	outage := Interval{at("21:01:00"), at("21:02:00")}
 	seen := func(clock, op string) []Precedent {
-		return []Precedent{{admin.Event{Time: at(clock), Op: op, Route: "w1", Position: -1}, []string{"lb1", "lb2"}}}
+		return []Precedent{{api.Event{Time: at(clock), Op: op, Route: "w1", Position: -1}, []string{"lb1", "lb2"}}}
 	}
 	r := &Report{
 		From: at("21:00:00"), To: at("21:03:00"), Context: "/shop",
@@ -39,7 +39,7 @@ func TestTextHasEveryPartOfTheReport(t *testing.T) {
 		}}}},
 		Holds:      []Hold{{Route: "w2", Mode: "drain", Since: at("12:00:00").AddDate(0, 0, -1)}},
 		Conditions: []Condition{{Interval: outage, What: "w1 slow", SeenBy: []string{"lb1"}}},
-		Changes: []admin.Event{
+		Changes: []api.Event{
 			{Time: outage.From, Op: observation.Start, Replica: "lb2", Position: -1},
 			{Time: outage.To, Op: observation.Leader, Peer: "lb1", Replica: "lb2", Position: -1},
 		},

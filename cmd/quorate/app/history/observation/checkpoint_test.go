@@ -5,16 +5,16 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // If 1,000 workers fail the health checks of 20 applications, a checkpoint alone has maxFileItems.
 func TestLargeCheckpointDoesNotEndItsFile(t *testing.T) {
 	dir := t.TempDir()
 	s := newTestStore(t, dir, "lb1", Retention{})
-	var failing []admin.Event
+	var failing []api.Event
 	for n := range maxFileItems {
-		failing = append(failing, admin.Event{Op: Failing, Route: fmt.Sprint("w", n/20), Context: fmt.Sprint("/a", n%20)})
+		failing = append(failing, api.Event{Op: Failing, Route: fmt.Sprint("w", n/20), Context: fmt.Sprint("/a", n%20)})
 	}
 	play(t, s, 0, 0, script{0: failing})
 	for n := 5; n <= 25; n += 5 {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -57,12 +57,12 @@ var endOf = map[string]string{
 func EndOf(op string) string { return endOf[op] }
 
 // IsListed reports whether an observation is shown to people.
-func IsListed(e *admin.Event) bool {
+func IsListed(e *api.Event) bool {
 	return !slices.Contains([]string{Unchecked, Checked, Grace, GraceEnded, Awaited, WaitEnded, Gone}, e.Op)
 }
 
 // IsOfObserver reports whether an observation is about the replica that made it.
-func IsOfObserver(e *admin.Event) bool {
+func IsOfObserver(e *api.Event) bool {
 	return e.Op == Start || e.Op == Shutdown || e.Op == Unobserved
 }
 
@@ -76,7 +76,7 @@ var problemOf = map[string]string{
 func HasOwnOp(code string) bool { return slices.Contains(slices.Collect(maps.Values(problemOf)), code) }
 
 // ProblemOf returns the code of the problem that e begins, or "".
-func ProblemOf(e *admin.Event) string {
+func ProblemOf(e *api.Event) string {
 	switch {
 	case e.Op == Problem:
 		return e.Code
@@ -90,7 +90,7 @@ func ProblemOf(e *admin.Event) string {
 type Key struct{ kind, route, context, alias, peer, code string }
 
 // KeyOf returns the key of the condition that e begins or ends.
-func KeyOf(e *admin.Event) Key {
+func KeyOf(e *api.Event) Key {
 	if e.Op == Leader {
 		return Key{kind: Leader}
 	}
@@ -103,22 +103,22 @@ func (k Key) compare(other Key) int {
 }
 
 // Conditions holds the event that began each condition that lasts, as one replica sees them.
-type Conditions map[Key]admin.Event
+type Conditions map[Key]api.Event
 
 // An Episode is a condition that an event has ended or replaced.
 type Episode struct {
-	Begin admin.Event
-	End   *admin.Event
+	Begin api.Event
+	End   *api.Event
 }
 
 // Apply updates c with the next observations of its replica, and returns the episodes that they complete.
-func (c Conditions) Apply(events []admin.Event) (episodes []Episode) {
+func (c Conditions) Apply(events []api.Event) (episodes []Episode) {
 	for i := range events {
 		e := &events[i]
 		removed, isLastRemoval := removalsEndingAt(events, i)
 		switch {
 		case e.Op == Start:
-			episodes = append(episodes, c.endAll(func(Key) *admin.Event { return e })...)
+			episodes = append(episodes, c.endAll(func(Key) *api.Event { return e })...)
 		case isLastRemoval:
 			episodes = append(episodes, c.endAll(removed.endOf)...)
 		case e.Op != Gone:
@@ -136,7 +136,7 @@ func (c Conditions) Apply(events []admin.Event) (episodes []Episode) {
 }
 
 // endAll ends the conditions for which the function returns an event, and returns them in a stable order.
-func (c Conditions) endAll(endOf func(Key) *admin.Event) (episodes []Episode) {
+func (c Conditions) endAll(endOf func(Key) *api.Event) (episodes []Episode) {
 	var keys []Key
 	for key := range c {
 		if endOf(key) != nil {
@@ -152,7 +152,7 @@ func (c Conditions) endAll(endOf func(Key) *admin.Event) (episodes []Episode) {
 }
 
 // After returns new conditions, with the events applied.
-func (c Conditions) After(events []admin.Event) Conditions {
+func (c Conditions) After(events []api.Event) Conditions {
 	next := make(Conditions, len(c))
 	maps.Copy(next, c)
 	next.Apply(events)
@@ -160,7 +160,7 @@ func (c Conditions) After(events []admin.Event) Conditions {
 }
 
 // Sorted returns the events in a stable order.
-func (c Conditions) Sorted() (list []admin.Event) {
+func (c Conditions) Sorted() (list []api.Event) {
 	for _, k := range slices.SortedFunc(maps.Keys(c), Key.compare) {
 		list = append(list, c[k])
 	}
@@ -168,7 +168,7 @@ func (c Conditions) Sorted() (list []admin.Event) {
 }
 
 // Find returns the event that began the condition that e would begin, or nil.
-func (c Conditions) Find(e admin.Event) *admin.Event {
+func (c Conditions) Find(e api.Event) *api.Event {
 	if found, ok := c[KeyOf(&e)]; ok {
 		return &found
 	}
@@ -176,7 +176,7 @@ func (c Conditions) Find(e admin.Event) *admin.Event {
 }
 
 // Describe returns a phrase for the condition that e begins, such as "app-1 unreachable".
-func Describe(e *admin.Event) string {
+func Describe(e *api.Event) string {
 	application, text := e.Alias+e.Context, ""
 	switch e.Op {
 	case Lost:

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // contents is a parsed file, without its request counts.
@@ -13,8 +13,8 @@ type contents struct {
 	size      int64
 	replica   string
 	stretches []stretch
-	events    []admin.Event // also those outside the stretches
-	weight    int64         // the length of the lines with events or checkpoints
+	events    []api.Event // also those outside the stretches
+	weight    int64       // the length of the lines with events or checkpoints
 	isDamaged bool
 }
 
@@ -85,7 +85,7 @@ func parseContents(content []byte) *contents {
 // conditionsAt returns the conditions at a time within s.
 func (c *contents) conditionsAt(s *stretch, t time.Time) Conditions {
 	events := c.events[s.first:s.end]
-	later := slices.IndexFunc(events, func(e admin.Event) bool { return e.Time.After(t) })
+	later := slices.IndexFunc(events, func(e api.Event) bool { return e.Time.After(t) })
 	if later >= 0 {
 		events = events[:later]
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestInvalidRecordWithAValidChecksumIsDamage(t *testing.T) {
@@ -25,6 +25,6 @@ func TestInvalidRecordWithAValidChecksumIsDamage(t *testing.T) {
 func TestEventsBeforeTheFirstCheckpointHaveItsReplica(t *testing.T) {
 	content := appendLine(nil, []byte(`{"t":1000,"events":[{"t":1000,"op":"START"}]}`))
 	content = appendLine(content, []byte(`{"t":2000,"checkpoint":{"version":1,"replica":"lb1"}}`))
-	want := []admin.Event{{Op: Start, Time: time.Unix(1, 0).UTC(), Replica: "lb1", Position: -1}}
+	want := []api.Event{{Op: Start, Time: time.Unix(1, 0).UTC(), Replica: "lb1", Position: -1}}
 	wantEqual(t, "events", parseContents(content).events, want)
 }

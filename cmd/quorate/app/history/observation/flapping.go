@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -25,15 +25,15 @@ type Coalescer struct{ recent map[Key]*changes }
 // changes holds the recent history of one condition.
 type changes struct {
 	times []time.Time // within flapWindow
-	begin admin.Event // the last event that began it
-	last  admin.Event
+	begin api.Event   // the last event that began it
+	last  api.Event
 
 	flapsSince time.Time // zero unless it is flapping
 	omitted    int
 }
 
 // Filter returns the events to record in place of those that were observed now. Call it about every second.
-func (c *Coalescer) Filter(now time.Time, index uint64, observed []admin.Event) (events []admin.Event) {
+func (c *Coalescer) Filter(now time.Time, index uint64, observed []api.Event) (events []api.Event) {
 	if c.recent == nil {
 		c.recent = map[Key]*changes{}
 	}
@@ -51,7 +51,7 @@ func (c *Coalescer) Filter(now time.Time, index uint64, observed []admin.Event) 
 		}
 		events = append(events, c.recent[key].add(e)...)
 	}
-	var settled []admin.Event
+	var settled []api.Event
 	for key, x := range c.recent {
 		quiet := now.Sub(x.last.Time)
 		if !x.flapsSince.IsZero() && quiet >= SteadyTime {
@@ -61,16 +61,16 @@ func (c *Coalescer) Filter(now time.Time, index uint64, observed []admin.Event) 
 			delete(c.recent, key)
 		}
 	}
-	slices.SortFunc(settled, func(a, b admin.Event) int { return KeyOf(&a).compare(KeyOf(&b)) })
+	slices.SortFunc(settled, func(a, b api.Event) int { return KeyOf(&a).compare(KeyOf(&b)) })
 	return append(events, settled...)
 }
 
-func canFlap(e *admin.Event) bool {
+func canFlap(e *api.Event) bool {
 	kind := KeyOf(e).kind
 	return slices.Contains([]string{Back, Responsive, Cleared, Relieved, Available, Solved, Settled}, kind)
 }
 
-func (x *changes) add(e admin.Event) []admin.Event {
+func (x *changes) add(e api.Event) []api.Event {
 	x.last = e
 	if endOf[e.Op] != "" {
 		x.begin = e
@@ -81,7 +81,7 @@ func (x *changes) add(e admin.Event) []admin.Event {
 	}
 	x.times = append(slices.DeleteFunc(x.times, func(t time.Time) bool { return e.Time.Sub(t) >= flapWindow }), e.Time)
 	if len(x.times) < flapChanges || x.begin.Op == "" {
-		return []admin.Event{e}
+		return []api.Event{e}
 	}
 	x.flapsSince, x.omitted = e.Time, 0
 	flapping := x.begin
@@ -89,11 +89,11 @@ func (x *changes) add(e admin.Event) []admin.Event {
 	flapping.Index = e.Index
 	flapping.Flapping = true
 	flapping.Detail = joinDetails(flapping.Detail, "flapping, so further changes are omitted")
-	return []admin.Event{flapping}
+	return []api.Event{flapping}
 }
 
 // settle returns the event for the state in which a condition has stopped flapping.
-func (x *changes) settle(now time.Time, index uint64) admin.Event {
+func (x *changes) settle(now time.Time, index uint64) api.Event {
 	e := x.last
 	summary := fmt.Sprintf("steady for %s, after %s in %s", textfmt.Duration(now.Sub(e.Time).Round(time.Second)),
 		textfmt.Plural(x.omitted, "further change", "further changes"), textfmt.Duration(e.Time.Sub(x.flapsSince).Round(time.Second)))

@@ -6,18 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestFlappingIsCoalescedAndEndsInTheTrueState(t *testing.T) {
 	for _, changes := range []int{flapChanges - 1, 200, 201} {
 		var c Coalescer
 		conditions := Conditions{}
-		var recorded []admin.Event
+		var recorded []api.Event
 		for n := range 3*changes + 60 {
-			var observed []admin.Event
+			var observed []api.Event
 			if n%3 == 0 && n < 3*changes {
-				observed = []admin.Event{[]admin.Event{lost("w1"), back("w1")}[n/3%2]}
+				observed = []api.Event{[]api.Event{lost("w1"), back("w1")}[n/3%2]}
 				observed[0].Time = second(n)
 			}
 			news := c.Filter(second(n), 1, observed)
@@ -41,14 +41,14 @@ func TestFlappingIsCoalescedAndEndsInTheTrueState(t *testing.T) {
 
 func TestFlappingEventsStateWhatWasOmitted(t *testing.T) {
 	var c Coalescer
-	var got []admin.Event
+	var got []api.Event
 	for n := range 10 {
-		e := []admin.Event{lost("w1"), {Op: Back, Route: "w1", Detail: "after 1s"}}[n%2]
+		e := []api.Event{lost("w1"), {Op: Back, Route: "w1", Detail: "after 1s"}}[n%2]
 		e.Time, e.Index = second(n), uint64(n)
-		got = append(got, c.Filter(e.Time, e.Index, []admin.Event{e})...)
+		got = append(got, c.Filter(e.Time, e.Index, []api.Event{e})...)
 	}
 	got = append(got, c.Filter(second(29), 50, nil)...)
-	wantEqual(t, "events", got[flapChanges-1:], []admin.Event{
+	wantEqual(t, "events", got[flapChanges-1:], []api.Event{
 		{Op: Lost, Route: "w1", Time: second(6), Index: 6, Flapping: true, Detail: "refused; flapping, so further changes are omitted"},
 		{Op: Back, Route: "w1", Time: second(29), Index: 50, Detail: "steady for 20s, after 3 further changes in 3s"},
 	})
@@ -58,7 +58,7 @@ func TestFlappingEventsStateWhatWasOmitted(t *testing.T) {
 
 func TestElectionsAndRepeatedEndsDoNotFlap(t *testing.T) {
 	for _, op := range []string{Leader, Back} {
-		events := slices.Repeat([]admin.Event{{Op: op, Peer: "lb2", Time: epoch}}, flapChanges+1)
+		events := slices.Repeat([]api.Event{{Op: op, Peer: "lb2", Time: epoch}}, flapChanges+1)
 		wantEqual(t, op, new(Coalescer).Filter(epoch, 1, events), events)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // A replica that is killed cannot record its end, so its last record counts for one more grace. The
@@ -36,12 +36,12 @@ func (r *Reader) spanOf(own *contents, s stretch) Span {
 }
 
 // followsFromOutage reports whether e is what the others observe when a replica fails.
-func followsFromOutage(e *admin.Event, replica string) bool {
+func followsFromOutage(e *api.Event, replica string) bool {
 	return e.Op == Leader || (e.Op == Lost && e.Peer == replica)
 }
 
 // knowsLeader reports whether e names the leader with which a stretch ends.
-func (c *contents) knowsLeader(s stretch, e *admin.Event) bool {
+func (c *contents) knowsLeader(s stretch, e *api.Event) bool {
 	if e.Op != Leader {
 		return false
 	}
@@ -52,14 +52,14 @@ func (c *contents) knowsLeader(s stretch, e *admin.Event) bool {
 // continues reports whether c takes over from s without a start of its replica.
 func (c *contents) continues(s stretch) bool {
 	return slices.ContainsFunc(c.stretches, func(next stretch) bool {
-		isStart := slices.ContainsFunc(c.eventsIn(next.From, next.From), func(e admin.Event) bool { return e.Op == Start })
+		isStart := slices.ContainsFunc(c.eventsIn(next.From, next.From), func(e api.Event) bool { return e.Op == Start })
 		return next.From.After(s.From) && s.Contains(next.From) && !isStart
 	})
 }
 
 // eventsIn returns the events of a period, including its ends.
-func (c *contents) eventsIn(from, to time.Time) []admin.Event {
-	compare := func(e admin.Event, t time.Time) int { return e.Time.Compare(t) }
+func (c *contents) eventsIn(from, to time.Time) []api.Event {
+	compare := func(e api.Event, t time.Time) int { return e.Time.Compare(t) }
 	first, _ := slices.BinarySearchFunc(c.events, from, compare)
 	end, _ := slices.BinarySearchFunc(c.events, to.Add(time.Nanosecond), compare)
 	return c.events[first:max(first, end)]

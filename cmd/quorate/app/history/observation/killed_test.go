@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // lb1 is the leader, is killed at 22 s, and starts again at 30 s. lb2 is late to notice the first election.
 func TestOthersDescribeTheOutageOfAKilledReplica(t *testing.T) {
 	dir := t.TempDir()
-	leader := func(name string) admin.Event { return admin.Event{Op: Leader, Peer: name} }
+	leader := func(name string) api.Event { return api.Event{Op: Leader, Peer: name} }
 	killed := newTestStore(t, dir, "lb1", Retention{})
 	play(t, killed, 0, 22, script{0: {{Op: Start}, leader("lb1")}})
 	killed.Close()

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -17,12 +17,12 @@ const maxOverridesPerWorker = 20
 // use, and it is safe for concurrent use.
 type Overrides struct {
 	mu       sync.Mutex
-	byWorker map[fsm.JVMRoute][]admin.Event
+	byWorker map[fsm.JVMRoute][]api.Event
 }
 
 // Add records a message. It replaces an earlier one about the same application.
 func (o *Overrides) Add(c fsm.Command) {
-	e := admin.Event{Op: Override, Route: string(c.Route), Code: c.Op.String(), Detail: c.Op.String() + " applies only on this replica"}
+	e := api.Event{Op: Override, Route: string(c.Route), Code: c.Op.String(), Detail: c.Op.String() + " applies only on this replica"}
 	switch {
 	case c.Op == fsm.OpStatus && c.Load > 0: // routine
 		return
@@ -38,12 +38,12 @@ func (o *Overrides) Add(c fsm.Command) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	list := slices.DeleteFunc(o.byWorker[c.Route], func(old admin.Event) bool { return supersedes(e, old) })
+	list := slices.DeleteFunc(o.byWorker[c.Route], func(old api.Event) bool { return supersedes(e, old) })
 	if len(list) < maxOverridesPerWorker {
 		list = append(list, e)
 	}
 	if o.byWorker == nil {
-		o.byWorker = map[fsm.JVMRoute][]admin.Event{}
+		o.byWorker = map[fsm.JVMRoute][]api.Event{}
 	}
 	o.byWorker[c.Route] = list
 }
@@ -56,7 +56,7 @@ func (o *Overrides) End(worker fsm.JVMRoute) {
 }
 
 // Conditions returns an observation that would begin each override.
-func (o *Overrides) Conditions() (list []admin.Event) {
+func (o *Overrides) Conditions() (list []api.Event) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, worker := range slices.Sorted(maps.Keys(o.byWorker)) {
@@ -67,7 +67,7 @@ func (o *Overrides) Conditions() (list []admin.Event) {
 
 // supersedes reports whether the override e outdates an earlier one of the same worker. An -APP message without
 // a context applies to all applications that have no later one.
-func supersedes(e, old admin.Event) bool {
+func supersedes(e, old api.Event) bool {
 	ofWorker := []string{fsm.OpConfig.String(), fsm.OpStatus.String(), fsm.OpExpire.String()}
 	if slices.Contains(ofWorker, e.Code) || slices.Contains(ofWorker, old.Code) {
 		return e.Code == old.Code

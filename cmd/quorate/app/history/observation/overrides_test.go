@@ -3,7 +3,7 @@ package observation
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -20,7 +20,7 @@ func TestOverrideOfAWorkerReplacesOnlyTheSameMessage(t *testing.T) {
 		c.Route = "w1"
 		o.Add(c)
 	}
-	wantEqual(t, "overrides", o.Conditions(), []admin.Event{
+	wantEqual(t, "overrides", o.Conditions(), []api.Event{
 		{Op: Override, Route: "w1", Code: "CONFIG", Detail: "CONFIG applies only on this replica"},
 		{Op: Override, Route: "w1", Code: "STOP", Detail: "STOP applies only on this replica"},
 		{Op: Override, Route: "w1", Code: "STATUS", Detail: "load factor 0 applies only on this replica"},

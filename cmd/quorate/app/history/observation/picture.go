@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -28,9 +28,9 @@ func (p Picture) Of(replica string) Picture {
 
 // A Finding is a condition, with the replicas that agree and disagree.
 type Finding struct {
-	admin.Event          // the earliest that began it
-	SeenBy      []string `json:"seen_by"`
-	NotSeenBy   []string `json:"not_seen_by,omitempty"`
+	api.Event          // the earliest that began it
+	SeenBy    []string `json:"seen_by"`
+	NotSeenBy []string `json:"not_seen_by,omitempty"`
 }
 
 // IsUnanimous reports whether the condition is seen, no replica disagrees, and none finds that it flaps.
@@ -60,7 +60,7 @@ func (f *Finding) String() string {
 
 // Find returns what the replicas know about the condition that e would begin. For a worker, it ignores the
 // replicas that have not checked it yet.
-func (p Picture) Find(e admin.Event) (f Finding) {
+func (p Picture) Find(e api.Event) (f Finding) {
 	for _, replica := range p.Replicas() {
 		found := p[replica].Find(e)
 		switch {
@@ -71,7 +71,7 @@ func (p Picture) Find(e admin.Event) (f Finding) {
 			}
 			f.SeenBy, f.Flapping = append(f.SeenBy, replica), isFlapping
 		case e.Op == Lost && e.Peer == replica: // a replica does not observe itself
-		case e.Route == "" || p[replica].Find(admin.Event{Op: Unchecked, Route: e.Route}) == nil:
+		case e.Route == "" || p[replica].Find(api.Event{Op: Unchecked, Route: e.Route}) == nil:
 			f.NotSeenBy = append(f.NotSeenBy, replica)
 		}
 	}
@@ -80,17 +80,17 @@ func (p Picture) Find(e admin.Event) (f Finding) {
 
 // Reachability returns which replicas could not reach a worker.
 func (p Picture) Reachability(worker fsm.JVMRoute) Finding {
-	return p.Find(admin.Event{Op: Lost, Route: string(worker)})
+	return p.Find(api.Event{Op: Lost, Route: string(worker)})
 }
 
 // Health returns which replicas found an application unhealthy on a virtual host of a worker.
 func (p Picture) Health(worker fsm.JVMRoute, aliases []string, path fsm.Path) Finding {
-	return p.Find(admin.Event{Op: Failing, Route: string(worker), Context: string(path), Alias: FirstAlias(aliases)})
+	return p.Find(api.Event{Op: Failing, Route: string(worker), Context: string(path), Alias: FirstAlias(aliases)})
 }
 
 // GraceOf returns the event that begins the grace period of an application on a virtual host of a worker.
-func GraceOf(worker fsm.JVMRoute, aliases []string, path fsm.Path) admin.Event {
-	return admin.Event{Op: Grace, Route: string(worker), Context: string(path), Alias: FirstAlias(aliases)}
+func GraceOf(worker fsm.JVMRoute, aliases []string, path fsm.Path) api.Event {
+	return api.Event{Op: Grace, Route: string(worker), Context: string(path), Alias: FirstAlias(aliases)}
 }
 
 // FirstAlias returns the alias by which reports and events identify a virtual host, or "".
@@ -103,7 +103,7 @@ func FirstAlias(aliases []string) string {
 
 // Findings lists all conditions in a stable order. Replicas that have different leaders yield one for each.
 func (p Picture) Findings() (list []Finding) {
-	all, leaders := Conditions{}, map[string]admin.Event{}
+	all, leaders := Conditions{}, map[string]api.Event{}
 	for _, conditions := range p {
 		for key, e := range conditions {
 			if e.Op == Leader {

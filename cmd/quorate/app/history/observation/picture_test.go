@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
-func seeing(events ...admin.Event) Conditions { return Conditions{}.After(events) }
+func seeing(events ...api.Event) Conditions { return Conditions{}.After(events) }
 
 func TestFindingCombinesTheReplicas(t *testing.T) {
-	early := admin.Event{Op: Lost, Route: "w1", Time: second(1)}
+	early := api.Event{Op: Lost, Route: "w1", Time: second(1)}
 	late, flapping := early, early
 	late.Time, late.Flapping, flapping.Flapping = second(2), true, true
 	both := []string{"lb1", "lb2"}
@@ -33,8 +33,8 @@ func TestFindingCombinesTheReplicas(t *testing.T) {
 
 func TestPictureListsEachLeaderAndCanBeLimitedToAReplica(t *testing.T) {
 	p := Picture{
-		"lb1": seeing(admin.Event{Op: Leader, Peer: "lb1", Detail: "term 4"}, admin.Event{Op: Lost, Peer: "lb2", Detail: "refused"}),
-		"lb2": seeing(admin.Event{Op: Leader, Peer: "lb2"}),
+		"lb1": seeing(api.Event{Op: Leader, Peer: "lb1", Detail: "term 4"}, api.Event{Op: Lost, Peer: "lb2", Detail: "refused"}),
+		"lb2": seeing(api.Event{Op: Leader, Peer: "lb2"}),
 	}
 	var got []string
 	for _, f := range p.Findings() {
@@ -56,7 +56,7 @@ func TestFirstAliasIsEmptyForAllHosts(t *testing.T) {
 }
 
 func TestCompareListsChangedConditionsAndWitnesses(t *testing.T) {
-	outlier, ejected := admin.Event{Op: Outlier, Route: "w3"}, admin.Event{Op: Ejected, Route: "w3"}
+	outlier, ejected := api.Event{Op: Outlier, Route: "w3"}, api.Event{Op: Ejected, Route: "w3"}
 	ended, begun := Compare(
 		Picture{"lb1": seeing(lost("w1"), lost("w2"), outlier), "lb2": nil},
 		Picture{"lb1": seeing(lost("w1"), lost("w2"), ejected), "lb2": seeing(lost("w2"))})

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -178,7 +178,7 @@ func (r *Reader) At(t time.Time) Picture {
 }
 
 // After returns the picture that results from an observation.
-func (r *Reader) After(e *admin.Event) Picture {
+func (r *Reader) After(e *api.Event) Picture {
 	if e.Op == Shutdown || e.Op == Unobserved { // its own instant is the last that the replica covers
 		return r.At(e.Time.Add(time.Millisecond))
 	}
@@ -262,8 +262,8 @@ func (r *Reader) BytesBefore(t time.Time) (total int64) {
 
 // EventsOf is like Events, but yields the listed observations of only one replica at a time: those of the named one,
 // or while that was not observing, those of the first that was. It omits the starts and stops of the others.
-func (r *Reader) EventsOf(replica string, from, to time.Time) iter.Seq[admin.Event] {
-	return func(yield func(admin.Event) bool) {
+func (r *Reader) EventsOf(replica string, from, to time.Time) iter.Seq[api.Event] {
+	return func(yield func(api.Event) bool) {
 		var spans []Span
 		var spansEnd time.Time
 		for e := range r.Events(from, to) {
@@ -282,7 +282,7 @@ func (r *Reader) EventsOf(replica string, from, to time.Time) iter.Seq[admin.Eve
 // observerOf returns the preferred replica if it was observing at the time of e, and otherwise the first that was.
 // A replica that is about to start counts as observing, because it then reports all conditions. That does not
 // apply to its own outage and to elections, whose times it cannot know.
-func observerOf(e *admin.Event, spans []Span, preferred string) (replica string) {
+func observerOf(e *api.Event, spans []Span, preferred string) (replica string) {
 	for _, s := range spans {
 		if s.Replica == preferred && !followsFromOutage(e, preferred) {
 			s.From = s.From.Add(-grace)
@@ -296,14 +296,14 @@ func observerOf(e *admin.Event, spans []Span, preferred string) (replica string)
 
 // Events yields the observations of a period in order of time, including those that are not listed. Where a
 // replica stops observing without a shutdown, it adds an Unobserved event. A zero time leaves that end open.
-func (r *Reader) Events(from, to time.Time) iter.Seq[admin.Event] { return r.events(from, to, false) }
+func (r *Reader) Events(from, to time.Time) iter.Seq[api.Event] { return r.events(from, to, false) }
 
 // Changes is like Events, but also adds an Unobserved event where the observations of a replica resume without a
 // start. Its conditions can have changed in the gap, and only a checkpoint has them.
-func (r *Reader) Changes(from, to time.Time) iter.Seq[admin.Event] { return r.events(from, to, true) }
+func (r *Reader) Changes(from, to time.Time) iter.Seq[api.Event] { return r.events(from, to, true) }
 
-func (r *Reader) events(from, to time.Time, withResumptions bool) iter.Seq[admin.Event] {
-	return func(yield func(admin.Event) bool) {
+func (r *Reader) events(from, to time.Time, withResumptions bool) iter.Seq[api.Event] {
+	return func(yield func(api.Event) bool) {
 		to := cmp.Or(to, endOfTime)
 		last := r.Last()
 		for at := from; !at.After(to); {
@@ -330,21 +330,21 @@ func (r *Reader) events(from, to time.Time, withResumptions bool) iter.Seq[admin
 }
 
 // addResumptions adds to the result of eventsBetween an event for each span that does not begin with a start.
-func (r *Reader) addResumptions(list []admin.Event, from, end time.Time) []admin.Event {
+func (r *Reader) addResumptions(list []api.Event, from, end time.Time) []api.Event {
 	for _, s := range r.Spans(from, end) {
-		isStart := func(e admin.Event) bool { return e.Op == Start && e.Replica == s.Replica && e.Time.Equal(s.From) }
+		isStart := func(e api.Event) bool { return e.Op == Start && e.Replica == s.Replica && e.Time.Equal(s.From) }
 		if s.From.Before(from) || !s.From.Before(end) || slices.ContainsFunc(list, isStart) {
 			continue
 		}
-		e := admin.Event{Time: s.From, Replica: s.Replica, Op: Unobserved, Position: -1, Detail: "until here, so it may have begun earlier"}
-		at, _ := slices.BinarySearchFunc(list, s.From, func(e admin.Event, t time.Time) int { return e.Time.Compare(t) })
+		e := api.Event{Time: s.From, Replica: s.Replica, Op: Unobserved, Position: -1, Detail: "until here, so it may have begun earlier"}
+		at, _ := slices.BinarySearchFunc(list, s.From, func(e api.Event, t time.Time) int { return e.Time.Compare(t) })
 		list = slices.Insert(list, at, e)
 	}
 	return list
 }
 
 // eventsBetween returns the events from one time up to, but excluding, another.
-func (r *Reader) eventsBetween(from, end, last time.Time) (list []admin.Event) {
+func (r *Reader) eventsBetween(from, end, last time.Time) (list []api.Event) {
 	isWithin := func(t time.Time) bool { return !t.Before(from) && t.Before(end) }
 	shutdowns := map[Span]bool{}
 	for _, f := range r.filesIn(from, end) {
@@ -366,13 +366,13 @@ func (r *Reader) eventsBetween(from, end, last time.Time) (list []admin.Event) {
 		if !isWithin(s.To) || shutdowns[Span{Replica: s.Replica, To: s.To}] || mayAwaitCopy {
 			continue
 		}
-		gap := admin.Event{Time: s.To, Replica: s.Replica, Op: Unobserved, Position: -1, Detail: "no observations from here on"}
+		gap := api.Event{Time: s.To, Replica: s.Replica, Op: Unobserved, Position: -1, Detail: "no observations from here on"}
 		if resumes {
 			gap.Detail = "no observations for " + textfmt.Duration(spans[i+1].From.Sub(s.To))
 		}
 		list = append(list, gap)
 	}
-	slices.SortStableFunc(list, func(a, b admin.Event) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(list, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
 	for i := range list {
 		if list[i].Op == Unobserved && i > 0 {
 			list[i].Index = list[i-1].Index

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestNilReaderHasNoObservations(t *testing.T) {
@@ -97,7 +97,7 @@ func TestChangesMarkBothEndsOfAPause(t *testing.T) {
 	} {
 		wantEqual(t, fmt.Sprint(period), listOps(r.Changes(second(period[0]), second(period[1]))), want)
 	}
-	want := admin.Event{Op: Unobserved, Replica: "lb1", Time: second(20), Index: 7, Position: -1, Detail: "no observations for 40s"}
+	want := api.Event{Op: Unobserved, Replica: "lb1", Time: second(20), Index: 7, Position: -1, Detail: "no observations for 40s"}
 	wantEqual(t, "pause", slices.Collect(r.Events(epoch, second(30)))[1], want)
 	wantEqual(t, "spans", r.Spans(epoch, second(30)), []Span{{"lb1", epoch, second(20)}})
 }
@@ -115,7 +115,7 @@ func TestPausesAroundTheEndOfAnHourAreListedOnce(t *testing.T) {
 func TestPictureAfterAStopLacksTheReplica(t *testing.T) {
 	r := interruptedHistory(t)
 	for op, want := range map[string][]string{Shutdown: {"lb2"}, Unobserved: {"lb2"}, Lost: {"lb1", "lb2"}} {
-		wantEqual(t, op, r.After(&admin.Event{Op: op, Time: second(80)}).Replicas(), want)
+		wantEqual(t, op, r.After(&api.Event{Op: op, Time: second(80)}).Replicas(), want)
 	}
 }
 
@@ -126,8 +126,8 @@ func TestEventsOfAReplicaOmitOthersWhileItObserves(t *testing.T) {
 		break // the loop panics if the iterator continues
 	}
 	spans := []Span{{"lb1", epoch, second(90)}, {"lb2", second(60), second(90)}}
-	wantEqual(t, "just before its start", observerOf(&admin.Event{Time: second(55)}, spans, "lb2"), "lb2")
-	wantEqual(t, "for an unknown replica", observerOf(&admin.Event{Time: second(70)}, spans, "lb3"), "lb1")
+	wantEqual(t, "just before its start", observerOf(&api.Event{Time: second(55)}, spans, "lb2"), "lb2")
+	wantEqual(t, "for an unknown replica", observerOf(&api.Event{Time: second(70)}, spans, "lb3"), "lb1")
 }
 
 func TestMinutesOverlapThePeriod(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/internal/outcome"
 )
@@ -83,7 +83,7 @@ type event struct {
 	Flapping bool   `json:"flapping,omitempty"`
 }
 
-func storeEvents(list []admin.Event) (stored []event) {
+func storeEvents(list []api.Event) (stored []event) {
 	for i := range list {
 		e := &list[i]
 		stored = append(stored, event{e.Time.UnixMilli(), e.Index, e.Op, e.Route, e.Context, e.Alias, e.Peer, e.Code, e.Term, e.Source, e.Detail, e.Brief, e.Flapping})
@@ -91,10 +91,10 @@ func storeEvents(list []admin.Event) (stored []event) {
 	return stored
 }
 
-func loadEvents(stored []event, replica string) (list []admin.Event) {
+func loadEvents(stored []event, replica string) (list []api.Event) {
 	for i := range stored {
 		e := &stored[i]
-		list = append(list, admin.Event{Time: time.UnixMilli(e.Time).UTC(), Index: e.Index, Op: e.Op, Route: e.Route, Context: e.Context, Alias: e.Alias, Peer: e.Peer,
+		list = append(list, api.Event{Time: time.UnixMilli(e.Time).UTC(), Index: e.Index, Op: e.Op, Route: e.Route, Context: e.Context, Alias: e.Alias, Peer: e.Peer,
 			Code: e.Code, Term: e.Term, Source: e.Source, Detail: e.Detail, Brief: e.Brief, Flapping: e.Flapping, Replica: replica, Position: -1})
 	}
 	return list

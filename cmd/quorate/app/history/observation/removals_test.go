@@ -5,11 +5,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestConsecutiveRemovalsEndOnlyEarlierConditionsOfTheirSubjects(t *testing.T) {
-	events := []admin.Event{
+	events := []api.Event{
 		{Op: Lost, Route: "w1"},
 		{Op: Slow, Route: "w2"},
 		{Op: Lost, Route: "w3"},

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/syncutil"
 )
@@ -64,7 +64,7 @@ func NewStore(dataDir, replica string, retention Retention, log *slog.Logger) *S
 
 // Add records what the replica has observed now. Call it about every second, even without events, because
 // that shows that the replica is observing.
-func (s *Store) Add(now time.Time, events []admin.Event) {
+func (s *Store) Add(now time.Time, events []api.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(events) > 0 || now.Sub(s.lastRecord).Abs() >= heartbeat-time.Second/2 || s.fileStart.IsZero() {
@@ -78,7 +78,7 @@ func (s *Store) Stop(now time.Time, index uint64, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.lastRecord.IsZero() {
-		s.enqueue(record{Time: now.UnixMilli(), Events: storeEvents([]admin.Event{{Op: Shutdown, Time: now, Index: index, Detail: reason}})})
+		s.enqueue(record{Time: now.UnixMilli(), Events: storeEvents([]api.Event{{Op: Shutdown, Time: now, Index: index, Detail: reason}})})
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 var epoch = time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
@@ -22,10 +22,10 @@ var epoch = time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 func second(n int) time.Time { return epoch.Add(time.Duration(n) * time.Second) }
 
 // A script holds the observations of a replica, by second.
-type script map[int][]admin.Event
+type script map[int][]api.Event
 
-func lost(worker string) admin.Event { return admin.Event{Op: Lost, Route: worker, Detail: "refused"} }
-func back(worker string) admin.Event { return admin.Event{Op: Back, Route: worker} }
+func lost(worker string) api.Event { return api.Event{Op: Lost, Route: worker, Detail: "refused"} }
+func back(worker string) api.Event { return api.Event{Op: Back, Route: worker} }
 
 func newTestStore(t testing.TB, dir, replica string, retention Retention) *Store {
 	s := NewStore(dir, replica, retention, slog.New(slog.DiscardHandler))
@@ -70,7 +70,7 @@ func checkAt(t *testing.T, r *Reader, want map[int]string) {
 	}
 }
 
-func listOps(events func(func(admin.Event) bool)) string {
+func listOps(events func(func(api.Event) bool)) string {
 	var list []string
 	for e := range events {
 		list = append(list, fmt.Sprintf("%d %s %s", int(e.Time.Sub(epoch).Seconds()), e.Replica, e.Op))
@@ -157,7 +157,7 @@ func TestFailingDiskLeavesAGapAndKeepsTheConditions(t *testing.T) {
 	s := newTestStore(t, dir, "lb1", Retention{})
 	play(t, s, 0, 10, nil)
 	s.current.Close()
-	s.Add(second(12), []admin.Event{{Op: Lost, Route: "w1", Time: second(12)}})
+	s.Add(second(12), []api.Event{{Op: Lost, Route: "w1", Time: second(12)}})
 	if s.Flush() == nil {
 		t.Fatal("no error from a closed file")
 	}
@@ -170,7 +170,7 @@ func TestStalledDiskNeitherBlocksNorFillsTheMemory(t *testing.T) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
 	for n := range 2 * maxPendingItems {
-		s.Add(second(n), []admin.Event{{Op: Member}})
+		s.Add(second(n), []api.Event{{Op: Member}})
 	}
 	records := 0
 	for _, b := range s.pending {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/proxy/route"
@@ -23,7 +23,7 @@ type vhostContext struct {
 }
 
 type mergedHealth struct {
-	admin.ContextHealth
+	api.ContextHealth
 	alias     string
 	obstacles across
 	barredOn  int // the number of replicas on which a TCP worker is barred
@@ -84,7 +84,7 @@ func (h *mergedHealth) addRole(u *raftnode.Unhealthy, serving int) {
 
 // annotate returns the contexts of n with their health. It does not modify the list, which is in the
 // order of n.VHosts.
-func (c clusterHealth) annotate(n *fsm.Node, contexts []admin.Context) []admin.Context {
+func (c clusterHealth) annotate(n *fsm.Node, contexts []api.Context) []api.Context {
 	if c[n.Route] == nil {
 		return contexts
 	}

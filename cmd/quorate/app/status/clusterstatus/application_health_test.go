@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -17,7 +17,7 @@ func TestContextShowsTheHealthThatOneReplicaReports(t *testing.T) {
 		list, cache := in.Workers(raftnode.Applied{State: in.State}, nil)
 		wantEqual(t, "/api", list.Workers[0].Contexts[0].Health, nil)
 		wantEqual(t, "/shop", list.Workers[0].Contexts[1].Health,
-			&admin.ContextHealth{State: state, Reason: "500", Since: testTime.Add(-time.Second), Replicas: []string{"lb2"}, Available: isAvailable})
+			&api.ContextHealth{State: state, Reason: "500", Since: testTime.Add(-time.Second), Replicas: []string{"lb2"}, Available: isAvailable})
 		wantEqual(t, "cached workers", len(cache), 2)
 
 		in.Members[1].Report.Unhealthy = nil

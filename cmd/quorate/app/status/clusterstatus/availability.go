@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/eligibility"
@@ -90,7 +90,7 @@ func (a availability) unserved() (list []unservedApp) {
 }
 
 // shortages lists the applications that have fewer available workers than their min_workers.
-func (a availability) shortages() []admin.Shortage {
+func (a availability) shortages() []api.Shortage {
 	return stateview.ShortagesOf(a.table.State(), func(n *fsm.Node) eligibility.Lookup {
 		if w := a.workers[n.Route]; w != nil {
 			return w.onAllReplicas
@@ -100,12 +100,12 @@ func (a availability) shortages() []admin.Shortage {
 }
 
 // describe converts unserved applications to their API form. It omits the secondary ones.
-func (a availability) describe(apps []unservedApp) (list []admin.Unavailable) {
+func (a availability) describe(apps []unservedApp) (list []api.Unavailable) {
 	for _, u := range apps {
 		if u.Secondary {
 			continue
 		}
-		x := admin.Unavailable{Context: u.Path, Host: u.mainHost(a.table.State()), Hosts: u.Hosts, Partial: u.Partial || u.replica != "", Rule: u.Rule, Balancer: u.Balancer, Replica: u.replica, Workers: []string{}}
+		x := api.Unavailable{Context: u.Path, Host: u.mainHost(a.table.State()), Hosts: u.Hosts, Partial: u.Partial || u.replica != "", Rule: u.Rule, Balancer: u.Balancer, Replica: u.replica, Workers: []string{}}
 		for _, d := range u.Deployments {
 			x.Workers = append(x.Workers, d.Node.Route)
 		}
@@ -136,7 +136,7 @@ func (a availability) cause(u *unservedApp) string {
 	case u.Outage != nil:
 		return "its last worker, " + string(u.Outage.Worker) + ", " + u.Outage.Cause
 	case u.MinWorkers > 0:
-		return admin.Shortage{MinWorkers: u.MinWorkers}.Why()
+		return api.Shortage{MinWorkers: u.MinWorkers}.Why()
 	}
 	return ""
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
@@ -83,14 +83,14 @@ func (s scenario) availability(t testing.TB, unhealthy clusterHealth) availabili
 }
 
 // problems runs the detectors for applications without enough workers, and lists those in sums.
-func (served availability) problems(sums *admin.WorkerSums) []admin.Problem {
-	a := &analysis{Input: &Input{View: View{Table: served.table}}, status: new(admin.Status), served: served}
+func (served availability) problems(sums *api.WorkerSums) []api.Problem {
+	a := &analysis{Input: &Input{View: View{Table: served.table}}, status: new(api.Status), served: served}
 	a.addAvailability()
 	*sums = a.status.Workers
 	return a.detect([]detector{unservedProblems, shortageProblems})
 }
 
-func summarize(problems []admin.Problem) string {
+func summarize(problems []api.Problem) string {
 	var lines []string
 	for _, p := range problems {
 		lines = append(lines, strings.TrimSpace(p.Replica+" "+p.Code)+": "+strings.TrimPrefix(p.Detail, "no available worker for "))
@@ -167,7 +167,7 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 			"few_workers: too few workers for /shop (0 available, min_workers is 1)"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var sums admin.WorkerSums
+			var sums api.WorkerSums
 			if got := summarize(c.availability(t, nil).problems(&sums)); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
@@ -182,7 +182,7 @@ func TestProblemNamesTheAlias(t *testing.T) {
 	for aliases, want := range map[string]string{"*": "*", "*.a.example": "*.a.example", "a.example": "a.example"} {
 		static := scenario{}.worker("w1", "blue", aliases, "/shop").down("w1")
 		static[0].Config.Fixed = true
-		problems := static.availability(t, nil).problems(new(admin.WorkerSums))
+		problems := static.availability(t, nil).problems(new(api.WorkerSums))
 		if len(problems) != 1 || problems[0].Alias != want {
 			t.Errorf("hosts %s: got %+v, want one problem with the alias %q", aliases, problems, want)
 		}
@@ -192,7 +192,7 @@ func TestProblemNamesTheAlias(t *testing.T) {
 func TestReplicaThatReachesNoWorkerIsAProblem(t *testing.T) {
 	a := scenario{}.worker("w1", "blue", "a.example", "/shop", "/api").worker("w2", "blue", "a.example", "/api").availability(t, nil)
 	a.workers["w1"].status, a.workers["w1"].cutOff = "suspect", []string{"lb2"}
-	problems := a.problems(new(admin.WorkerSums))
+	problems := a.problems(new(api.WorkerSums))
 	if got, want := summarize(problems), "lb2 no_usable_worker: a.example/shop: w1 unreachable"; got != want {
 		t.Fatalf("got %q, want %q", got, want)
 	}
@@ -279,7 +279,7 @@ func BenchmarkAvailability(b *testing.B) {
 			}
 			a := s.rules(rules...).availability(b, nil)
 			for b.Loop() {
-				a.problems(new(admin.WorkerSums))
+				a.problems(new(api.WorkerSums))
 			}
 		})
 	}
@@ -313,13 +313,13 @@ func TestAvailabilityProblemsTellApplicationsApart(t *testing.T) {
 		"one site is misrouted": {shop.worker("w3", "blue", "b.example", "/shop").rules(fsm.Rule{Hosts: []string{"b.example"}, Action: "route", Balancer: "bleu"}),
 			"no_usable_worker: b.example/shop (shared.rules[0] routes it to the balancer bleu, which has no workers)"},
 	} {
-		wantEqual(t, name, summarize(c.availability(t, nil).problems(new(admin.WorkerSums))), c.want)
+		wantEqual(t, name, summarize(c.availability(t, nil).problems(new(api.WorkerSums))), c.want)
 	}
 }
 
 func TestProblemHasNoAliasIfAliasesAreIgnored(t *testing.T) {
 	s := scenario{}.worker("w1", "blue", "*", "/shop").down("w1").settings(ignoreAliases)
-	wantEqual(t, "problems", Build(inputOf(s.state(t))).Problems, []admin.Problem{{Code: problem.NoUsableWorker, Cause: problem.CauseDown,
+	wantEqual(t, "problems", Build(inputOf(s.state(t))).Problems, []api.Problem{{Code: problem.NoUsableWorker, Cause: problem.CauseDown,
 		Context: "/shop", Application: "/shop", Since: time.UnixMilli(3000).UTC(),
 		Summary: "no available worker for /shop", Detail: "no available worker for /shop: w1 down"}})
 }
@@ -357,7 +357,7 @@ func TestShortageProblemNamesItsApplication(t *testing.T) {
 		s.Applications = []fsm.Application{{Context: "/shop", Hosts: []string{"a.example"}, MinWorkers: 3}}
 	})
 	const summary = "too few workers for a.example/shop"
-	wantEqual(t, "problems", Build(inputOf(s.state(t))).Problems, []admin.Problem{{Code: problem.FewWorkers, Context: "/shop",
+	wantEqual(t, "problems", Build(inputOf(s.state(t))).Problems, []api.Problem{{Code: problem.FewWorkers, Context: "/shop",
 		Alias: "a.example", Host: "a.example", Application: "a.example/shop", Summary: summary, Detail: summary + " (2 available, min_workers is 3)"}})
 }
 
@@ -379,5 +379,5 @@ func TestMaintenanceCoversOnlyItsHostAndPath(t *testing.T) {
 func TestWorkerWithoutAStatusCountsAsUnavailable(t *testing.T) {
 	a := shop.down("w1").availability(t, nil)
 	delete(a.workers, "w2")
-	wantEqual(t, "problems", summarize(a.problems(new(admin.WorkerSums))), "no_usable_worker: a.example/shop: w1 down")
+	wantEqual(t, "problems", summarize(a.problems(new(api.WorkerSums))), "no_usable_worker: a.example/shop: w1 down")
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -16,7 +16,7 @@ import (
 // Conditions returns an observation for each current problem, each slow worker, and each outage that this replica's
 // clients experience. Unlike the status, it includes the applications that are drained or held on all workers.
 // The previous result lets it tell a first registration from a restart during an outage.
-func Conditions(in *Input, previous []admin.Event) []admin.Event {
+func Conditions(in *Input, previous []api.Event) []api.Event {
 	a := analyze(in)
 	list := a.heldApplications()
 	earlier := observation.Conditions{}.After(previous)
@@ -25,17 +25,17 @@ func Conditions(in *Input, previous []admin.Event) []admin.Event {
 			continue
 		}
 		why := a.served.describe([]unservedApp{u})[0].Why
-		e := admin.Event{Op: observation.Unavailable, Context: u.Path, Alias: u.mainHost(a.State), Detail: why}
+		e := api.Event{Op: observation.Unavailable, Context: u.Path, Alias: u.mainHost(a.State), Detail: why}
 		if !u.isRegistering(in.Now) || earlier.Find(e) != nil {
 			list = append(list, e)
 		}
 	}
 	for _, n := range in.Table.NodesThat((*route.Node).Slow) {
-		list = append(list, admin.Event{Op: observation.Slow, Route: n.Route, Detail: "it accepts connections, but its health check takes too long"})
+		list = append(list, api.Event{Op: observation.Slow, Route: n.Route, Detail: "it accepts connections, but its health check takes too long"})
 	}
 	for _, p := range a.detect(detectors) {
 		if !observation.HasOwnOp(p.Code) {
-			list = append(list, admin.Event{Op: observation.Problem, Code: p.Code, Peer: p.Replica, Route: p.Worker, Context: p.Context, Alias: p.Alias, Detail: p.Detail})
+			list = append(list, api.Event{Op: observation.Problem, Code: p.Code, Peer: p.Replica, Route: p.Worker, Context: p.Context, Alias: p.Alias, Detail: p.Detail})
 		}
 	}
 	return list
@@ -63,7 +63,7 @@ func (u *unservedApp) mainHost(s *fsm.State) string {
 }
 
 // heldApplications returns an observation for each application that an operator has taken out of service.
-func (a *analysis) heldApplications() (list []admin.Event) {
+func (a *analysis) heldApplications() (list []api.Event) {
 	isListed := map[appid.ID]bool{}
 	for _, h := range a.State.AppHolds() {
 		verb := "held"
@@ -82,7 +82,7 @@ func (a *analysis) heldApplications() (list []admin.Event) {
 					continue
 				}
 				isListed[id] = true
-				list = append(list, admin.Event{Op: observation.Unavailable, Context: string(id.Path), Alias: id.Host, Detail: why})
+				list = append(list, api.Event{Op: observation.Unavailable, Context: string(id.Path), Alias: id.Host, Detail: why})
 			}
 		}
 	}

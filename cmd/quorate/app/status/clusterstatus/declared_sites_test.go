@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -75,10 +75,10 @@ func TestListsShowTheDeclaredSite(t *testing.T) {
 	wantEqual(t, "own", fmt.Sprint(own.Contexts[0].Displaced, own.Unrouted), "false [{/ [localhost] no site of the balancer billing routes to it}]")
 	wantEqual(t, "impostor", fmt.Sprint(impostor.Contexts[0].Displaced, impostor.Unrouted),
 		"true [{/billing [www.a.example a.example] shared.sites gives these requests to the balancer billing}]")
-	sites := []admin.HostSite{{Path: "/billing", Balancer: "billing", Workers: 1}}
+	sites := []api.HostSite{{Path: "/billing", Balancer: "billing", Workers: 1}}
 	wantEqual(t, "hosts", stateview.HostsOf(in.Table).Hosts,
-		[]admin.Host{{Name: "a.example", Registered: true}, {Name: "www.a.example", Registered: true}})
-	wantEqual(t, "sites", stateview.HostsOf(in.Table).Sites, map[string][]admin.HostSite{"a.example": sites, "www.a.example": sites})
+		[]api.Host{{Name: "a.example", Registered: true}, {Name: "www.a.example", Registered: true}})
+	wantEqual(t, "sites", stateview.HostsOf(in.Table).Sites, map[string][]api.HostSite{"a.example": sites, "www.a.example": sites})
 }
 
 func TestRuleOfASiteIsBypassedOnlyThroughItsBalancer(t *testing.T) {

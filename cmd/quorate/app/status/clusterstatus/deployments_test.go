@@ -6,23 +6,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 )
 
-func rolloutInDoubt(step int, age time.Duration) admin.Rollout {
-	return admin.Rollout{Context: "/shop", Step: step, Doubt: "a third gets 404", DoubtSince: testTime.Add(-age)}
+func rolloutInDoubt(step int, age time.Duration) api.Rollout {
+	return api.Rollout{Context: "/shop", Step: step, Doubt: "a third gets 404", DoubtSince: testTime.Add(-age)}
 }
 
-func rollInDoubt(isSkipped bool) (r admin.Roll) {
+func rollInDoubt(isSkipped bool) (r api.Roll) {
 	r.Context, r.SkipJudgement, r.Doubt, r.DoubtSince = "/shop", isSkipped, "a third gets 404", testTime.Add(-time.Minute)
 	return r
 }
 
 func TestDoubtIsNoProblemIfBriefOverruledOrOnlyOfTesters(t *testing.T) {
-	in := Input{View: View{Now: testTime}, Rolls: []admin.Roll{{}, rollInDoubt(true)},
-		Rollouts: []admin.Rollout{rolloutInDoubt(1, 59*time.Second), rolloutInDoubt(0, time.Hour)}}
+	in := Input{View: View{Now: testTime}, Rolls: []api.Roll{{}, rollInDoubt(true)},
+		Rollouts: []api.Rollout{rolloutInDoubt(1, 59*time.Second), rolloutInDoubt(0, time.Hour)}}
 	if got := doubtProblems(&analysis{Input: &in}); got != nil {
 		t.Errorf("got %v", got)
 	}
@@ -105,8 +105,8 @@ func TestLastingDoubtNamesTheApplicationAndTheReason(t *testing.T) {
 	r := rolloutInDoubt(1, time.Minute)
 	r.DoubtSince = r.DoubtSince.In(time.FixedZone("", 3600))
 	a := reportsOf(nil, testTime)
-	a.Rollouts = []admin.Rollout{r}
+	a.Rollouts = []api.Rollout{r}
 	const summary = "the new version of /shop is in doubt"
-	wantEqual(t, "problems", a.detect([]detector{doubtProblems}), []admin.Problem{{Code: problem.RolloutInDoubt, Since: testTime.Add(-time.Minute),
+	wantEqual(t, "problems", a.detect([]detector{doubtProblems}), []api.Problem{{Code: problem.RolloutInDoubt, Since: testTime.Add(-time.Minute),
 		Context: "/shop", Application: "/shop", Summary: summary, Detail: summary + ": a third gets 404"}})
 }

@@ -1,11 +1,11 @@
 package clusterstatus
 
-import "github.com/quorate/quorate/admin"
+import "github.com/quorate/quorate/admin/api"
 
 // An analysis is what the detectors read: the input, and what has been derived from it once.
 type analysis struct {
 	*Input
-	status     *admin.Status // complete, apart from the problems and the fields that depend on them
+	status     *api.Status // complete, apart from the problems and the fields that depend on them
 	workers    []workerStatus
 	served     availability
 	unserved   []unservedApp
@@ -13,7 +13,7 @@ type analysis struct {
 }
 
 // A detector finds the problems of one kind. It must not modify the analysis.
-type detector func(*analysis) []admin.Problem
+type detector func(*analysis) []api.Problem
 
 // detectors lists all detectors, in the order in which the status shows their problems.
 var detectors = []detector{
@@ -60,8 +60,8 @@ var detectors = []detector{
 var pastDetectors = []detector{unservedProblems, shortageProblems, unregisteredHostProblems, leftOutProblems, mismatchProblems, disagreementProblems, hostLimitProblems, rolloutProblems}
 
 // detect runs the detectors and returns their problems, which is never nil.
-func (a *analysis) detect(list []detector) []admin.Problem {
-	problems := []admin.Problem{}
+func (a *analysis) detect(list []detector) []api.Problem {
+	problems := []api.Problem{}
 	for _, find := range list {
 		for _, p := range find(a) {
 			p.Since = p.Since.UTC()
@@ -75,7 +75,7 @@ func (a *analysis) detect(list []detector) []admin.Problem {
 // sinceFirstSeen adds start times to the problems of a detector that cannot know them. A problem keeps
 // its time from the previous status, and a new problem starts now.
 func sinceFirstSeen(find detector) detector {
-	return func(a *analysis) []admin.Problem {
+	return func(a *analysis) []api.Problem {
 		problems := find(a)
 		for i := range problems {
 			p := &problems[i]

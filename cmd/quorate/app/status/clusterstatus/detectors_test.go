@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
@@ -35,7 +35,7 @@ func inputWith(table *route.Table) *Input {
 		OpenRules:    FindOpenRules(table, testTime, nil),
 		View:         View{Now: testTime, Table: table, Members: []raftnode.Member{member("lb1"), member("lb2")}},
 		State:        table.State(),
-		Self:         admin.Self{ID: "lb1", Name: "lb1", Ready: true},
+		Self:         api.Self{ID: "lb1", Name: "lb1", Ready: true},
 		Config:       new(config.Config),
 		LatestConfig: new(config.Config),
 		Raft:         raftnode.Status{ClusterID: "ours", Leader: "lb1", LeaderName: "lb1", Voters: 2},
@@ -96,7 +96,7 @@ func problemCases(t *testing.T) []problemCase {
 	}
 	failedOrder := func(notAfter *time.Time) func(*Input) {
 		return func(in *Input) {
-			in.Certificates = []admin.Certificate{{Names: []string{"a.example"}, Source: admin.CertificateFromACME, State: admin.CertificateFailing, NotAfter: notAfter}}
+			in.Certificates = []api.Certificate{{Names: []string{"a.example"}, Source: api.CertificateFromACME, State: api.CertificateFailing, NotAfter: notAfter}}
 		}
 	}
 	withACME := shop.settings(func(s *fsm.Settings) { s.ACME = fsm.ACMESettings{Hosts: []string{"a.example"}, AcceptTerms: true} })
@@ -124,8 +124,8 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.HostsFull, scenario{fsm.RememberHosts(hosts...)}, nil},
 		{problem.OverLimit, shop.settings(func(s *fsm.Settings) { s.MaxContexts = 1 }).app(fsm.OpEnable, "w1", "a.example", "/api"), nil},
 		{problem.RolledBack, started.then(started.state(t).Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{})), nil},
-		{problem.RolloutInDoubt, nil, func(in *Input) { in.Rollouts = []admin.Rollout{rolloutInDoubt(1, time.Minute)} }},
-		{problem.RollInDoubt, nil, func(in *Input) { in.Rolls = []admin.Roll{rollInDoubt(false)} }},
+		{problem.RolloutInDoubt, nil, func(in *Input) { in.Rollouts = []api.Rollout{rolloutInDoubt(1, time.Minute)} }},
+		{problem.RollInDoubt, nil, func(in *Input) { in.Rolls = []api.Roll{rollInDoubt(false)} }},
 		{problem.ApplicationFailing, nil, atPeer(func(r *raftnode.Report) { r.Applications = shopErrors(10, 10) })},
 		{problem.VotersNotSpread, zonedShop, withMembers("A A B c")},
 		{problem.ZoneUndefined, zonedShop, atPeer(func(r *raftnode.Report) { r.Zone = "d" })},
@@ -171,7 +171,7 @@ func problemCases(t *testing.T) []problemCase {
 	return cases
 }
 
-func codesOf(problems []admin.Problem) (codes []string) {
+func codesOf(problems []api.Problem) (codes []string) {
 	for _, p := range problems {
 		codes = append(codes, p.Code)
 	}
@@ -269,7 +269,7 @@ func TestStatusCombinesReachabilityOfAllReplicas(t *testing.T) {
 	in := inputOf(shop.state(t))
 	in.Probes = map[fsm.JVMRoute]Probe{"w1": {Unreachable: true}, "w2": {Unreachable: true}}
 	in.Members[1].Report.Unreachable = []fsm.JVMRoute{"w2"}
-	want := []admin.WorkerTrouble{
+	want := []api.WorkerTrouble{
 		{Route: "w1", Status: route.StatusSuspect, Why: "lb1 cannot connect, lb2 can"},
 		{Route: "w2", Status: statusUnreachable, Why: "no replica can connect"},
 	}
@@ -280,7 +280,7 @@ func TestStatusCombinesReachabilityOfAllReplicas(t *testing.T) {
 
 func TestNewProblemDoesNotInheritTheTimeOfASimilarOne(t *testing.T) {
 	a := reportsOf(nil, testTime)
-	a.Previous.problems = []admin.Problem{{Replica: "lb1", Detail: "other"}, {Replica: "lb2", Detail: "same"}}
-	find := sinceFirstSeen(func(*analysis) []admin.Problem { return []admin.Problem{{Replica: "lb1", Detail: "same"}} })
-	wantEqual(t, "problems", find(a), []admin.Problem{{Replica: "lb1", Detail: "same", Since: testTime}})
+	a.Previous.problems = []api.Problem{{Replica: "lb1", Detail: "other"}, {Replica: "lb2", Detail: "same"}}
+	find := sinceFirstSeen(func(*analysis) []api.Problem { return []api.Problem{{Replica: "lb1", Detail: "same"}} })
+	wantEqual(t, "problems", find(a), []api.Problem{{Replica: "lb1", Detail: "same", Since: testTime}})
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -19,7 +19,7 @@ import (
 )
 
 // AddSessions adds to d what the members know about the sessions of its applications, and the resulting idle time.
-func AddSessions(d *admin.Drain, t *route.Table, members []raftnode.Member) {
+func AddSessions(d *api.Drain, t *route.Table, members []raftnode.Member) {
 	r, id := fsm.JVMRoute(d.Route), appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)}
 	n := t.Record(r)
 	d.TCP = id.Path.IsTCP() || (n != nil && n.Config.IsTCP())
@@ -37,7 +37,7 @@ func AddSessions(d *admin.Drain, t *route.Table, members []raftnode.Member) {
 
 // DrainSessions merges the sessions that the members have seen on a worker or context. It returns
 // nil if none of the applications has a session_timeout.
-func DrainSessions(t *route.Table, r fsm.JVMRoute, id appid.ID, members []raftnode.Member) *admin.DrainSessions {
+func DrainSessions(t *route.Table, r fsm.JVMRoute, id appid.ID, members []raftnode.Member) *api.DrainSessions {
 	timeout, unset := t.SessionTimeoutOf(r, id)
 	if timeout == 0 {
 		return nil
@@ -52,7 +52,7 @@ func DrainSessions(t *route.Table, r fsm.JVMRoute, id appid.ID, members []raftno
 			}
 		}
 	}
-	return &admin.DrainSessions{Count: all.Count(), Estimated: all.Level > 0, Partial: complete < len(members), Timeout: timeout.Seconds(), Untracked: unset}
+	return &api.DrainSessions{Count: all.Count(), Estimated: all.Level > 0, Partial: complete < len(members), Timeout: timeout.Seconds(), Untracked: unset}
 }
 
 // drainingOf returns what a replica reports about a drain, or nil.
@@ -116,7 +116,7 @@ func workersOutside(s *fsm.State, path fsm.Path) (workers []fsm.JVMRoute) {
 // and a witness not at all. While there is evidence of a partition, no time counts as idle.
 //
 // The workers are those that the drain covers; see DrainedWorkers.
-func AddDraining(d *admin.Drain, workers []fsm.JVMRoute, members []raftnode.Member, index uint64, running time.Duration) {
+func AddDraining(d *api.Drain, workers []fsm.JVMRoute, members []raftnode.Member, index uint64, running time.Duration) {
 	drains := func(m raftnode.Member) *raftnode.Draining {
 		return drainingOf(&m.Report, fsm.JVMRoute(d.Route), appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)})
 	}
@@ -158,7 +158,7 @@ func AddDraining(d *admin.Drain, workers []fsm.JVMRoute, members []raftnode.Memb
 // AddExpired completes AddDraining for the drain of an application. A worker of the application that has expired
 // since a member fell silent is evidence of a partition, like one that is still registered and silent too.
 // If the records do not reach back to the start of the silence, nothing rules such a worker out.
-func AddExpired(d *admin.Drain, members []raftnode.Member, state *fsm.State, now time.Time, running time.Duration) {
+func AddExpired(d *api.Drain, members []raftnode.Member, state *fsm.State, now time.Time, running time.Duration) {
 	if d.Route != "" {
 		return
 	}
@@ -201,7 +201,7 @@ func hasExpiredSince(state *fsm.State, id appid.ID, since time.Time) bool {
 
 // describeDrain describes the remaining traffic from all replicas to a drained or held worker.
 func describeDrain(n *fsm.Node, members []raftnode.Member, t *route.Table) string {
-	d := admin.Drain{Route: string(n.Route), Hold: stateview.HoldOf(n.Hold)}
+	d := api.Drain{Route: string(n.Route), Hold: stateview.HoldOf(n.Hold)}
 	AddSessions(&d, t, members)
 	AddDraining(&d, []fsm.JVMRoute{n.Route}, members, 0, 0)
 	quiet := "no " + d.Traffic() + " for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/connectivity"
@@ -64,7 +64,7 @@ func TestDrainedOnAllReplicas(t *testing.T) {
 		"one has long been silent":        {[]raftnode.Member{says("lb1", 0, time.Hour), silent(10 * time.Minute)}, 0, 10 * time.Minute, true, "lb3"},
 		"one was never heard":             {[]raftnode.Member{says("lb1", 0, time.Hour), silent(-1)}, 0, 30 * time.Second, false, "lb3"},
 	} {
-		d := admin.Drain{Route: "w1"}
+		d := api.Drain{Route: "w1"}
 		AddDraining(&d, []fsm.JVMRoute{"w1"}, c.members, 9, 30*time.Second)
 		if strings.Join(d.Unconfirmed, " ") != c.missing || d.InFlight != c.inFlight || d.Idle != c.idle.Seconds() || d.Over(time.Minute) != c.over {
 			t.Errorf("%s: %+v", what, d)
@@ -82,7 +82,7 @@ func TestDrainIsNotOverWhileWorkerAndReplicaAreSilent(t *testing.T) {
 		loseWorkers(in, 0, "w1")
 		in.Members[0].Report.Draining = []raftnode.Draining{{Route: c.worker, Context: c.path, Idle: time.Hour.Milliseconds()}}
 		in.Members[1].Reachable, in.Members[1].LastContact = false, time.Hour
-		d := admin.Drain{Route: string(c.worker), Context: string(c.path)}
+		d := api.Drain{Route: string(c.worker), Context: string(c.path)}
 		AddDraining(&d, DrainedWorkers(in.State, c.worker, appid.ID{Path: c.path}), in.Members, 0, time.Hour)
 		if d.Over(0) != c.over || (d.Idle > 0) != c.over {
 			t.Errorf("%+v, want over = %v", d, c.over)
@@ -116,17 +116,17 @@ func TestIdleTimeIsLimitedBySilentReplicas(t *testing.T) {
 
 func TestWorkerThatExpiredDuringASilenceIsEvidenceOfAPartition(t *testing.T) {
 	for name, c := range map[string]struct {
-		drain      admin.Drain
+		drain      api.Drain
 		expiredAgo time.Duration
 		hasCrashed bool
 		want       string
 	}{
-		"its application":     {admin.Drain{Context: "/shop"}, time.Minute, false, "lb2"},
-		"another application": {admin.Drain{Context: "/api"}, time.Minute, false, ""},
-		"another site":        {admin.Drain{Context: "/shop", Alias: "b.example"}, time.Minute, false, ""},
-		"another worker":      {admin.Drain{Route: "w2", Context: "/shop"}, time.Minute, false, ""},
-		"before the silence":  {admin.Drain{Context: "/shop"}, 2 * time.Hour, false, ""},
-		"the replica crashed": {admin.Drain{Context: "/shop"}, time.Minute, true, ""},
+		"its application":     {api.Drain{Context: "/shop"}, time.Minute, false, "lb2"},
+		"another application": {api.Drain{Context: "/api"}, time.Minute, false, ""},
+		"another site":        {api.Drain{Context: "/shop", Alias: "b.example"}, time.Minute, false, ""},
+		"another worker":      {api.Drain{Route: "w2", Context: "/shop"}, time.Minute, false, ""},
+		"before the silence":  {api.Drain{Context: "/shop"}, 2 * time.Hour, false, ""},
+		"the replica crashed": {api.Drain{Context: "/shop"}, time.Minute, true, ""},
 	} {
 		in := inputOf(scenario{}.worker("w1", "blue", "a.example", "/shop").state(t))
 		in.Members[1].Reachable, in.Members[1].LastContact = false, time.Hour
@@ -161,7 +161,7 @@ func TestSessionsOfADrainAreMergedFromReachableReplicas(t *testing.T) {
 		"an older release":     {raftnode.Member{Reachable: true, Report: raftnode.Report{Draining: []raftnode.Draining{{Route: "w1"}}}}, 2, true},
 	} {
 		got := DrainSessions(table, "w1", appid.ID{}, []raftnode.Member{saw(true, 1, 2), c.peer})
-		wantEqual(t, name, got, &admin.DrainSessions{Count: c.count, Partial: c.isPartial, Timeout: 60})
+		wantEqual(t, name, got, &api.DrainSessions{Count: c.count, Partial: c.isPartial, Timeout: 60})
 	}
 }
 
@@ -172,12 +172,12 @@ func TestDrainOfASiteCountsOnlyItsRequestsAndClients(t *testing.T) {
 			{Route: "w2", Host: "a.example", Context: "/shop", Requests: 10},
 			{Route: "w1", Host: "b.example", Context: "/shop", Requests: 20},
 			{Route: "w1", Host: "a.example", Context: "/api", Requests: 30},
-			{Route: "w1", Host: "a.example", Context: "/shop", Requests: 1, Clients: &[]admin.DrainClient{{Address: "192.0.2.1", Streams: 1}}},
+			{Route: "w1", Host: "a.example", Context: "/shop", Requests: 1, Clients: &[]api.DrainClient{{Address: "192.0.2.1", Streams: 1}}},
 		}
 	}
-	got := admin.Drain{Route: "w1", Alias: "a.example", Context: "/shop"}
+	got := api.Drain{Route: "w1", Alias: "a.example", Context: "/shop"}
 	want := got
-	want.InFlight, want.Clients = 2, []admin.DrainClient{{Address: "192.0.2.1", Streams: 2}}
+	want.InFlight, want.Clients = 2, []api.DrainClient{{Address: "192.0.2.1", Streams: 2}}
 	AddDraining(&got, nil, in.Members, 0, 0)
 	wantEqual(t, "drain", got, want)
 }
@@ -186,15 +186,15 @@ func TestWitnessThatStillReportsADrainHasNotConfirmedItsRelease(t *testing.T) {
 	in := inputOf(shop.state(t))
 	makeWitness(&in.Members[1])
 	in.Members[1].Report.Draining = []raftnode.Draining{{Route: "w1"}}
-	d := admin.Drain{Route: "w1"}
+	d := api.Drain{Route: "w1"}
 	AddDraining(&d, nil, in.Members, 0, 0)
-	wantEqual(t, "drain", d, admin.Drain{Route: "w1", Unconfirmed: []string{"lb2"}})
+	wantEqual(t, "drain", d, api.Drain{Route: "w1", Unconfirmed: []string{"lb2"}})
 }
 
 func TestPartitionedReplicaIsListedOnce(t *testing.T) {
 	in := inputOf(shop.state(t))
 	in.Members[1].Reachable = false
-	d := admin.Drain{Context: "/shop", Partitioned: []string{"lb2"}}
+	d := api.Drain{Context: "/shop", Partitioned: []string{"lb2"}}
 	state, at := expireAll(in.State)
 	AddExpired(&d, in.Members, state, at, time.Hour)
 	wantEqual(t, "partitioned", d.Partitioned, []string{"lb2"})
@@ -208,9 +208,9 @@ func TestDrainOfAnApplicationCoversEachRegisteredWorkerOnce(t *testing.T) {
 func TestUnreachableMemberIsSilentAndUnconfirmed(t *testing.T) {
 	in := inputOf(shop.state(t))
 	in.Members[1].Reachable = false
-	d := admin.Drain{Route: "w1"}
+	d := api.Drain{Route: "w1"}
 	AddDraining(&d, nil, in.Members, 0, 0)
-	wantEqual(t, "drain", d, admin.Drain{Route: "w1", Silent: []string{"lb2"}, Unconfirmed: []string{"lb2"}})
+	wantEqual(t, "drain", d, api.Drain{Route: "w1", Silent: []string{"lb2"}, Unconfirmed: []string{"lb2"}})
 	wantEqual(t, "sessions without a timeout", DrainSessions(in.Table, "w1", appid.ID{}, in.Members), nil)
 }
 
@@ -233,7 +233,7 @@ func TestExpiryBeforeARestartIsEvidenceOfAPartition(t *testing.T) {
 		older.Report.Clock = in.Now.UnixMilli()
 		older.Report.Links = []connectivity.Link{{To: "lb2", Age: time.Hour.Milliseconds()}}
 		state, _ := fsm.Preview(in.State, fsm.Command{Op: op, Route: "w1", Whole: true})
-		d := admin.Drain{Context: "/shop"}
+		d := api.Drain{Context: "/shop"}
 		AddExpired(&d, append(in.Members, older), state, time.UnixMilli(state.Time()).Add(30*time.Minute), time.Minute)
 		wantEqual(t, op.String(), strings.Join(d.Partitioned, " "), want)
 	}
@@ -267,7 +267,7 @@ func TestApplicationDrainWaitsIfNoRecordCoversTheSilence(t *testing.T) {
 		peer.Report.Clock = in.Now.UnixMilli()
 		peer.Report.Links = []connectivity.Link{{To: "lb2", Age: time.Hour.Milliseconds(), Refused: c.hasCrashed}}
 		in.Members[0].Report.Links = []connectivity.Link{{To: "lb2", Age: max(c.lastContact, time.Minute).Milliseconds()}}
-		d := admin.Drain{Route: c.route, Context: "/shop"}
+		d := api.Drain{Route: c.route, Context: "/shop"}
 		AddExpired(&d, append(in.Members, peer), in.State, in.Now, max(c.lastContact, time.Minute))
 		wantEqual(t, name, strings.Join(d.Partitioned, " "), c.want)
 	}

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/problem"
@@ -81,11 +81,11 @@ func startsSessions(s *fsm.State, t *route.Table, n *fsm.Node, v *fsm.VHost, c *
 // maxExposures limits the exposures that are described.
 const maxExposures = 10
 
-func exposureProblems(a *analysis) []admin.Problem {
+func exposureProblems(a *analysis) []api.Problem {
 	return describeExposures(findExposures(a.State, a.Table))
 }
 
-func describeExposures(found map[exposure][]string) (list []admin.Problem) {
+func describeExposures(found map[exposure][]string) (list []api.Problem) {
 	for x, workers := range found {
 		slices.SortFunc(workers, textfmt.Natural)
 		closed := appid.ID{Host: x.id.Host, Path: x.closed}
@@ -95,7 +95,7 @@ func describeExposures(found map[exposure][]string) (list []admin.Problem) {
 			hold := textfmt.Command("quorate", "hold").Operands(slices.Compact(workers)...).Flag("--context", closed.String())
 			remedy += fmt.Sprintf(" Or, to move the existing sessions of that version too, run `%s`.", hold)
 		}
-		list = append(list, admin.Problem{
+		list = append(list, api.Problem{
 			Code:    problem.VersionExposed,
 			Context: string(x.closed),
 			Alias:   closed.Host,
@@ -105,7 +105,7 @@ func describeExposures(found map[exposure][]string) (list []admin.Problem) {
 			Remedy:  remedy,
 		})
 	}
-	slices.SortFunc(list, func(a, b admin.Problem) int { return cmp.Compare(a.Detail, b.Detail) })
+	slices.SortFunc(list, func(a, b api.Problem) int { return cmp.Compare(a.Detail, b.Detail) })
 	return list[:min(len(list), maxExposures)]
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -52,13 +52,13 @@ func (a *analysis) judgeApplications() {
 			sums.Affected = append(sums.Affected, c.describe(id, v, cmp.Or(affectedSince[id], a.Now)))
 		}
 	}
-	byID := func(x, y admin.FailingApplication) int { return failingID(&x).Compare(failingID(&y)) }
+	byID := func(x, y api.FailingApplication) int { return failingID(&x).Compare(failingID(&y)) }
 	slices.SortFunc(sums.Failing, byID)
 	slices.SortFunc(sums.Affected, byID)
 }
 
 // startsOf returns the start times in a list of the previous status, unless that is too old.
-func (a *analysis) startsOf(list []admin.FailingApplication) map[appid.ID]time.Time {
+func (a *analysis) startsOf(list []api.FailingApplication) map[appid.ID]time.Time {
 	starts := map[appid.ID]time.Time{}
 	if a.Now.Sub(a.Previous.time) <= maxFailingMemory {
 		for _, f := range list {
@@ -101,7 +101,7 @@ func (a *analysis) vanishedApplications() map[appid.ID]bool {
 	return vanished
 }
 
-func failingID(f *admin.FailingApplication) appid.ID {
+func failingID(f *api.FailingApplication) appid.ID {
 	return appid.ID{Host: f.Host, Path: fsm.Path(f.Context)}
 }
 
@@ -130,8 +130,8 @@ func sumErrors(members []raftnode.Member) map[appid.ID]*applicationCounts {
 	return sums
 }
 
-func (c *applicationCounts) describe(id appid.ID, v errorrate.Verdict, since time.Time) admin.FailingApplication {
-	f := admin.FailingApplication{Context: string(id.Path), Host: id.Host, Requests: v.Requests, Errors: v.Errors, Cause: v.Cause,
+func (c *applicationCounts) describe(id appid.ID, v errorrate.Verdict, since time.Time) api.FailingApplication {
+	f := api.FailingApplication{Context: string(id.Path), Host: id.Host, Requests: v.Requests, Errors: v.Errors, Cause: v.Cause,
 		Workers: []string{}, Since: since.UTC(), Primary: v.IsOfPrimary}
 	if v.Errors > 0 {
 		slices.SortFunc(c.workers, textfmt.Natural)
@@ -144,7 +144,7 @@ func (c *applicationCounts) describe(id appid.ID, v errorrate.Verdict, since tim
 }
 
 // failingProblems returns a problem for each failing application, up to maxHealthProblems.
-func failingProblems(a *analysis) (list []admin.Problem) {
+func failingProblems(a *analysis) (list []api.Problem) {
 	failing := a.status.Workers.Failing
 	for _, f := range failing[:min(len(failing), maxHealthProblems)] {
 		summary := failingID(&f).String() + " is failing"
@@ -156,7 +156,7 @@ func failingProblems(a *analysis) (list []admin.Problem) {
 			cause = problem.CauseHostClaimed
 			detail += describeDisplacement(hosts, f.Context)
 		}
-		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Alias: f.Host, Host: f.Host, Cause: cause,
+		list = append(list, api.Problem{Code: problem.ApplicationFailing, Context: f.Context, Alias: f.Host, Host: f.Host, Cause: cause,
 			Since: f.Since, Summary: summary, Detail: detail})
 	}
 	return list

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/outcome"
@@ -78,7 +78,7 @@ func TestOutageBehindARuleHidesFailuresOnlyIfItIsComplete(t *testing.T) {
 		a := analyze(inputOf(shop.state(t)))
 		a.Members[0].Report.Applications = shopErrors(10, 10)
 		a.Members[0].Report.Applications[0].Host = "a.example"
-		a.status.Workers.Unavailable = []admin.Unavailable{{Context: "/shop", Hosts: []string{"a.example"}, Rule: "shared.rules[0]", Partial: isPartial}}
+		a.status.Workers.Unavailable = []api.Unavailable{{Context: "/shop", Hosts: []string{"a.example"}, Rule: "shared.rules[0]", Partial: isPartial}}
 		a.judgeApplications()
 		wantEqual(t, "failing applications", len(a.status.Workers.Failing), want)
 	}
@@ -88,7 +88,7 @@ func TestAffectedApplicationIsVisibleButNoProblem(t *testing.T) {
 	in := inputOf(shop.state(t))
 	in.Members[0].Report.Applications = shopErrors(20, 1000)
 	s := Build(in)
-	wantEqual(t, "affected", s.Workers.Affected, []admin.FailingApplication{{Context: "/shop", Requests: 1000, Errors: 20, Cause: outcome.WorkerError, Workers: []string{"w1"}, Since: testTime.UTC()}})
+	wantEqual(t, "affected", s.Workers.Affected, []api.FailingApplication{{Context: "/shop", Requests: 1000, Errors: 20, Cause: outcome.WorkerError, Workers: []string{"w1"}, Since: testTime.UTC()}})
 	wantEqual(t, "clients", s.Clients, problem.ClientsAffected)
 	wantEqual(t, "exit code 0", s.Cluster.Healthy && len(s.Problems) == 0, true)
 }
@@ -102,7 +102,7 @@ func TestRecurringOutageStaysVisibleInItsPauses(t *testing.T) {
 		in, got := inputOf(shop.state(t)), ""
 		for _, minute := range minutes {
 			in.Members[0].Report.Applications = map[rune][]errorrate.Application{'x': shopErrors(20, 20)}[minute]
-			var s admin.Status
+			var s api.Status
 			for range 6 {
 				s, in.Previous = BuildAndRemember(in)
 				in.Now = in.Now.Add(10 * time.Second)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
@@ -13,7 +13,7 @@ import (
 )
 
 // describeFloatingIPs combines the recorded holders with what the replicas report.
-func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin.FloatingIP {
+func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []api.FloatingIP {
 	list := stateview.FloatingIPsOf(state)
 	for i := range list {
 		f := &list[i]
@@ -22,7 +22,7 @@ func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin
 		var moving, conflict bool
 		for _, replica := range statuses {
 			s := replica.Address(f.Address)
-			f.Replicas = append(f.Replicas, admin.FloatingIPReplica{Name: replica.Name, Interface: s.Interface, Holds: s.Holds,
+			f.Replicas = append(f.Replicas, api.FloatingIPReplica{Name: replica.Name, Interface: s.Interface, Holds: s.Holds,
 				Eligible: s.Eligible, Problem: s.Problem, Conflict: s.Conflict})
 			if s.Holds {
 				f.Holder = replica.Name
@@ -37,13 +37,13 @@ func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin
 		}
 		switch {
 		case holders > 1 || conflict:
-			f.State = admin.FloatingIPConflict
+			f.State = api.FloatingIPConflict
 		case moving:
-			f.State = admin.FloatingIPMoving
+			f.State = api.FloatingIPMoving
 		case holders == 0:
-			f.State = admin.FloatingIPUnassigned
+			f.State = api.FloatingIPUnassigned
 		default:
-			f.State = admin.FloatingIPActive
+			f.State = api.FloatingIPActive
 		}
 	}
 	return list
@@ -51,20 +51,20 @@ func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin
 
 // floatingIPProblems reports the addresses that have no holder or several users, and the replicas that
 // cannot take over.
-func floatingIPProblems(a *analysis) (problems []admin.Problem) {
+func floatingIPProblems(a *analysis) (problems []api.Problem) {
 	report := func(code, replica, detail string) {
-		p := admin.Problem{Code: code, Replica: replica, Detail: detail}
-		if !slices.ContainsFunc(problems, func(q admin.Problem) bool { return q.Replica == replica && q.Detail == detail }) {
+		p := api.Problem{Code: code, Replica: replica, Detail: detail}
+		if !slices.ContainsFunc(problems, func(q api.Problem) bool { return q.Replica == replica && q.Detail == detail }) {
 			problems = append(problems, p)
 		}
 	}
 	servesTraffic := func(name string) bool {
-		return slices.ContainsFunc(a.status.Replicas, func(r admin.Replica) bool { return r.Name == name && len(r.Addresses.Traffic) > 0 })
+		return slices.ContainsFunc(a.status.Replicas, func(r api.Replica) bool { return r.Name == name && len(r.Addresses.Traffic) > 0 })
 	}
 	floating := map[string]bool{}
 	for _, f := range a.status.FloatingIPs {
 		floating[f.Address] = true
-		if f.Holder == "" && f.State != admin.FloatingIPMoving {
+		if f.Holder == "" && f.State != api.FloatingIPMoving {
 			report(problem.FloatingIPUnassigned, "", "no reachable replica holds the floating IP "+f.Address)
 		}
 		for _, r := range f.Replicas {

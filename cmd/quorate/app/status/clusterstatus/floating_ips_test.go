@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/fsm"
@@ -47,8 +47,8 @@ func TestFloatingIPStatus(t *testing.T) {
 	} {
 		state := floatingState(t, x.commands...)
 		x.lb1.Address, x.lb2.Address = floatingAddress, floatingAddress
-		s := admin.Status{
-			Replicas:    []admin.Replica{{Name: "lb1", Addresses: admin.Addresses{Traffic: []string{"[::]:80"}}}, {Name: "lb2"}},
+		s := api.Status{
+			Replicas:    []api.Replica{{Name: "lb1", Addresses: api.Addresses{Traffic: []string{"[::]:80"}}}, {Name: "lb2"}},
 			FloatingIPs: describeFloatingIPs(state, []floatingip.Status{{Name: "lb1", Addresses: []status{x.lb1}}, {Name: "lb2", Addresses: []status{x.lb2}}}),
 		}
 		got := []string{s.FloatingIPs[0].State}
@@ -67,7 +67,7 @@ func TestFloatingIPMoveInHistory(t *testing.T) {
 	if len(changes) != 1 || changes[0].Detail != "floating IP 2001:db8::10 (none) -> lb2" {
 		t.Fatalf("changes %+v", changes)
 	}
-	if c := &changes[0]; !c.MadeBy(&admin.Event{Op: "ASSIGN", Detail: "2001:db8::10 (none) -> lb2"}) || c.MadeBy(&admin.Event{Op: "ASSIGN", Detail: "2001:db8::100 (none) -> lb2"}) {
+	if c := &changes[0]; !c.MadeBy(&api.Event{Op: "ASSIGN", Detail: "2001:db8::10 (none) -> lb2"}) || c.MadeBy(&api.Event{Op: "ASSIGN", Detail: "2001:db8::100 (none) -> lb2"}) {
 		t.Error("the change is attributed to the wrong event")
 	}
 }
@@ -76,10 +76,10 @@ func TestEachReplicaThatCannotHoldAnAddressIsReported(t *testing.T) {
 	in := inputOf(shop.state(t))
 	in.Self.Addresses.Traffic = []string{":80"}
 	a := analyze(in)
-	a.status.FloatingIPs = []admin.FloatingIP{{Address: floatingAddress, Holder: "lb3",
-		Replicas: []admin.FloatingIPReplica{{Name: "lb1", Problem: "no link"}, {Name: "lb2", Problem: "no link"}}}}
+	a.status.FloatingIPs = []api.FloatingIP{{Address: floatingAddress, Holder: "lb3",
+		Replicas: []api.FloatingIPReplica{{Name: "lb1", Problem: "no link"}, {Name: "lb2", Problem: "no link"}}}}
 	const detail = "cannot hold the floating IP " + floatingAddress + ": no link"
-	wantEqual(t, "problems", floatingIPProblems(a), []admin.Problem{
+	wantEqual(t, "problems", floatingIPProblems(a), []api.Problem{
 		{Code: problem.FloatingIPUnusable, Replica: "lb1", Detail: detail},
 		{Code: problem.FloatingIPUnusable, Replica: "lb2", Detail: detail},
 	})
@@ -92,7 +92,7 @@ func TestRecordedHolderCountsOnlyIfItReportsTheAddress(t *testing.T) {
 
 func TestOnlyARegisteredWorkerWithTheFloatingIPIsAProblem(t *testing.T) {
 	s := shop.settings(func(s *fsm.Settings) { s.FloatingIPs = []string{"10.0.0.1"} }).then(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
-	wantEqual(t, "problems", floatingIPProblems(analyze(inputOf(s.state(t)))), []admin.Problem{
+	wantEqual(t, "problems", floatingIPProblems(analyze(inputOf(s.state(t)))), []api.Problem{
 		{Code: problem.FloatingIPUnassigned, Detail: "no reachable replica holds the floating IP 10.0.0.1"},
 		{Code: problem.FloatingIPWorker, Detail: "worker w2 is registered with the floating IP 10.0.0.1"},
 	})

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -20,7 +20,7 @@ func TestFullHostListIsAProblem(t *testing.T) {
 	for i := range fsm.MaxHostBytes / fsm.MaxAlias {
 		names = append(names, fmt.Sprintf("%0*d", fsm.MaxAlias, i))
 	}
-	problemsWith := func(names []string) []admin.Problem {
+	problemsWith := func(names []string) []api.Problem {
 		table := scenario{fsm.RememberHosts(names...)}.availability(t, nil).table
 		return hostLimitProblems(&analysis{Input: &Input{View: View{Table: table}}})
 	}
@@ -145,7 +145,7 @@ func TestDisplacedApplicationShowsTheSiteToDeclare(t *testing.T) {
 		"own errors":    {both, outcome.WorkerError, "worker_error", ""},
 	} {
 		a := analyze(inputOf(c.state(t)))
-		a.status.Workers.Failing = []admin.FailingApplication{{Context: "/billing", Cause: c.outcome}}
+		a.status.Workers.Failing = []api.FailingApplication{{Context: "/billing", Cause: c.outcome}}
 		if got := failingProblems(a)[0]; got.Cause != c.cause || !strings.Contains(got.Detail, c.wantDetail) {
 			t.Errorf("%s: got %+v", name, got)
 		}
@@ -207,6 +207,6 @@ func TestWorkersWithMachineNamesRemainOneApplication(t *testing.T) {
 		}
 		wantEqual(t, name, ids, []string{c.want, c.want})
 		wantEqual(t, name+", the impact of a drain", fmt.Sprint(in.Impact(in.State, s.operator(fsm.OpDrain, "w2", "").state(t))), "[]")
-		wantEqual(t, name+", the problems of a failure", summarize(s.down("w2").availability(t, nil).problems(new(admin.WorkerSums))), "")
+		wantEqual(t, name+", the problems of a failure", summarize(s.down("w2").availability(t, nil).problems(new(api.WorkerSums))), "")
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/problem"
@@ -23,7 +23,7 @@ func mainHostOf(s *fsm.State, n *fsm.Node, vhost int) string {
 
 // addSelectors sets Application in the problems that have only an identity. The two differ for an application
 // without a host name, whose path alone would also select the sites at that path.
-func addSelectors(t *route.Table, problems []admin.Problem) {
+func addSelectors(t *route.Table, problems []api.Problem) {
 	pathsOfSites := sync.OnceValue(func() map[fsm.Path]bool {
 		paths := map[fsm.Path]bool{}
 		for d := range t.Deployments() {
@@ -47,7 +47,7 @@ func addSelectors(t *route.Table, problems []admin.Problem) {
 
 // AffectedApplications returns the sorted identities of the applications that have a problem, by problem code. It
 // includes those that share a problem with the application that the problem names.
-func AffectedApplications(state *fsm.State, s *admin.Status) map[string][]appid.ID {
+func AffectedApplications(state *fsm.State, s *api.Status) map[string][]appid.ID {
 	byCode := map[string][]appid.ID{}
 	add := func(code, host, path string) {
 		byCode[code] = append(byCode[code], appid.ID{Host: host, Path: fsm.Path(path)})

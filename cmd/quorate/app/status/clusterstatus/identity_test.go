@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -46,12 +46,12 @@ func TestClientsAndClusterAreJudgedSeparately(t *testing.T) {
 	expiresIn := func(d time.Duration) func(*Input) {
 		return func(in *Input) { in.Members[1].Report.Certificates = map[string]time.Time{"a.pem": testTime.Add(d)} }
 	}
-	acmeExpired := func(others ...admin.Certificate) func(*Input) {
+	acmeExpired := func(others ...api.Certificate) func(*Input) {
 		return func(in *Input) {
-			in.Certificates = append(others, admin.Certificate{Names: []string{"a.example"}, Source: admin.CertificateFromACME, State: admin.CertificateExpired})
+			in.Certificates = append(others, api.Certificate{Names: []string{"a.example"}, Source: api.CertificateFromACME, State: api.CertificateExpired})
 		}
 	}
-	file := admin.Certificate{Names: []string{"a.example"}, Source: admin.CertificateFromFile, State: admin.CertificateValid}
+	file := api.Certificate{Names: []string{"a.example"}, Source: api.CertificateFromFile, State: api.CertificateValid}
 	diskFull := func(in *Input) { in.RaftProblems = []raftnode.Problem{{Code: problem.DiskFull, Replica: "lb2"}} }
 	for name, c := range map[string]struct {
 		scenario       scenario
@@ -76,9 +76,9 @@ func TestClientsAndClusterAreJudgedSeparately(t *testing.T) {
 }
 
 func TestAffectedApplicationsIncludeThoseThatNoProblemNames(t *testing.T) {
-	s := &admin.Status{Workers: admin.WorkerSums{
-		Failing:   []admin.FailingApplication{{Context: "/shop"}, {Context: "/api"}},
-		Shortages: []admin.Shortage{{Context: "/", Hosts: []string{"a.example"}}},
+	s := &api.Status{Workers: api.WorkerSums{
+		Failing:   []api.FailingApplication{{Context: "/shop"}, {Context: "/api"}},
+		Shortages: []api.Shortage{{Context: "/", Hosts: []string{"a.example"}}},
 	}}
 	wantEqual(t, "applications", AffectedApplications(fsm.New(), s), map[string][]appid.ID{
 		problem.ApplicationFailing: {{Path: "/api"}, {Path: "/shop"}},
@@ -87,7 +87,7 @@ func TestAffectedApplicationsIncludeThoseThatNoProblemNames(t *testing.T) {
 }
 
 func TestSelectorIsAddedOnlyToAnApplicationThatLacksOne(t *testing.T) {
-	problems := []admin.Problem{{Host: "a.example"}, {Context: "/shop", Application: "b.example/shop"}, {Context: "/api"}}
+	problems := []api.Problem{{Host: "a.example"}, {Context: "/shop", Application: "b.example/shop"}, {Context: "/api"}}
 	addSelectors(inputOf(shop.state(t)).Table, problems)
 	for i, want := range []string{"", "b.example/shop", "/api"} {
 		wantEqual(t, "selector", problems[i].Application, want)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
@@ -22,7 +22,7 @@ type Input struct {
 	State    *fsm.State // the replicated state, which can be older or newer than that of the routing table
 	Previous Memory     // the zero value for the first status
 
-	Self                 admin.Self // without the fields that Build takes from Raft
+	Self                 api.Self // without the fields that Build takes from Raft
 	Config, LatestConfig *config.Config
 
 	Raft         raftnode.Status
@@ -35,12 +35,12 @@ type Input struct {
 	OpenRules    *OpenRules
 	Undeployed   []appid.ID // see proxy.Proxy.Undeployed
 	RefusedHosts []string   // see proxy.Proxy.RefusedHosts
-	LastChange   *admin.Change
-	Rollouts     []admin.Rollout
-	Rolls        []admin.Roll
+	LastChange   *api.Change
+	Rollouts     []api.Rollout
+	Rolls        []api.Roll
 	Queues       []overload.Usage // of this replica
 	FloatingIPs  []floatingip.Status
-	Certificates []admin.Certificate
+	Certificates []api.Certificate
 	Traffic      proxy.Stats
 }
 
@@ -75,8 +75,8 @@ func (w View) probeOf(r fsm.JVMRoute) Probe {
 // Memory is what a status passes on to the next one.
 type Memory struct {
 	time              time.Time
-	problems          []admin.Problem
-	failing, affected []admin.FailingApplication
+	problems          []api.Problem
+	failing, affected []api.FailingApplication
 	badMinutes        badMinutes
 }
 

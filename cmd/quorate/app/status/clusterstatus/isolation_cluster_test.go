@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
@@ -40,7 +41,7 @@ func startModelCluster(t *testing.T) *modelCluster {
 	var err error
 	c.api, err = admin.Open(admin.Config{
 		Address: "127.0.0.1:0", Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
-		Rollout: func(s *fsm.State, r *fsm.Rollout) admin.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
+		Rollout: func(s *fsm.State, r *fsm.Rollout) api.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
 		Failed:  func(command *fsm.Command) []fsm.JVMRoute { return c.input().FailedFor(command) },
 		Impact:  func(before, after *fsm.State) []string { return appid.Strings(c.input().Impact(before, after)) },
 		CheckKeep: func(command *fsm.Command, keep int, others []string) string {
@@ -53,7 +54,7 @@ func startModelCluster(t *testing.T) *modelCluster {
 			Propose: func(_ context.Context, command fsm.Command) (fsm.Result, uint64, error) {
 				return c.apply(command)[0], 1, nil
 			},
-			Drained:     func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} },
+			Drained:     func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { return api.Drain{} },
 			Unconfirmed: func(context.Context, uint64) []string { return nil },
 		},
 	})

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/outcome"
 )
@@ -145,7 +145,7 @@ func (s modelSite) observe(c *modelCluster) string {
 			fmt.Fprintln(&b, "failing", f.Errors, f.Requests, f.Workers)
 		}
 	}
-	isUnavailable := slices.ContainsFunc(status.Workers.Unavailable, func(u admin.Unavailable) bool { return slices.Contains(u.Hosts, s.host()) })
+	isUnavailable := slices.ContainsFunc(status.Workers.Unavailable, func(u api.Unavailable) bool { return slices.Contains(u.Hosts, s.host()) })
 	fmt.Fprintln(&b, "unavailable", isUnavailable)
 	return b.String()
 }

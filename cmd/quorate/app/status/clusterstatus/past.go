@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
@@ -22,23 +23,23 @@ import (
 // come from the Raft log; leadership, reachability and most problems come from the observations.
 type PastInput struct {
 	*history.Past
-	Moment admin.Moment
+	Moment api.Moment
 	Notes  []string
 
 	ClusterID string
-	Self      admin.Self // only the ID and the name
+	Self      api.Self // only the ID and the name
 	Members   []raftnode.Member
 }
 
 // BuildPast is like Build for an earlier point in time.
-func BuildPast(in *PastInput) admin.Status {
+func BuildPast(in *PastInput) api.Status {
 	state := in.State
-	out := &admin.Status{
+	out := &api.Status{
 		At:           &in.Moment,
 		Notes:        slices.Clone(in.Notes),
-		Cluster:      admin.Cluster{ID: in.ClusterID},
-		Replica:      admin.Self{ID: in.Self.ID, Name: in.Self.Name, AppliedIndex: in.Moment.Index, StateHash: state.Hash().String()},
-		Replicas:     []admin.Replica{},
+		Cluster:      api.Cluster{ID: in.ClusterID},
+		Replica:      api.Self{ID: in.Self.ID, Name: in.Self.Name, AppliedIndex: in.Moment.Index, StateHash: state.Hash().String()},
+		Replicas:     []api.Replica{},
 		FloatingIPs:  stateview.FloatingIPsOf(state),
 		Certificates: stateview.CertificatesOf(state, time.UnixMilli(state.Time()), autotls.Summarize),
 		Rollouts:     stateview.RolloutsOf(state),
@@ -63,7 +64,7 @@ func BuildPast(in *PastInput) admin.Status {
 	}
 	addVerdicts(out, out.Cluster.Leader != "")
 	// The history has no causes, so it does not show whether a certificate had already expired.
-	mayHaveExpired := slices.ContainsFunc(out.Problems, func(p admin.Problem) bool { return p.Code == problem.CertificateExpires })
+	mayHaveExpired := slices.ContainsFunc(out.Problems, func(p api.Problem) bool { return p.Code == problem.CertificateExpires })
 	if (len(observers) == 0 || mayHaveExpired) && out.Clients == problem.ClientsServed {
 		out.Clients = ""
 	}
@@ -71,24 +72,24 @@ func BuildPast(in *PastInput) admin.Status {
 }
 
 // withRecordedProblems adds the problems that a replica observed, except those that were derived from the state.
-func withRecordedProblems(derived []admin.Problem, seen observation.Conditions) []admin.Problem {
+func withRecordedProblems(derived []api.Problem, seen observation.Conditions) []api.Problem {
 	list := derived
 	for _, e := range seen.Sorted() {
 		code := observation.ProblemOf(&e)
-		isDerived := slices.ContainsFunc(derived, func(p admin.Problem) bool { return p.Code == code })
+		isDerived := slices.ContainsFunc(derived, func(p api.Problem) bool { return p.Code == code })
 		if code != "" && code != problem.NoUsableWorker && !isDerived {
 			detail := e.Detail
 			if e.Op != observation.Problem {
 				detail = strings.Join(textfmt.NonEmpty(observation.Describe(&e), e.Detail), ": ")
 			}
-			list = append(list, admin.Problem{Code: code, Replica: e.Peer, Worker: e.Route, Context: e.Context, Alias: e.Alias, Host: appid.MainOf(e.Alias), Detail: detail, Since: e.Time})
+			list = append(list, api.Problem{Code: code, Replica: e.Peer, Worker: e.Route, Context: e.Context, Alias: e.Alias, Host: appid.MainOf(e.Alias), Detail: detail, Since: e.Time})
 		}
 	}
 	return list
 }
 
 // PastWorkers is like View.Workers for an earlier point in time.
-func PastWorkers(p *history.Past) admin.Workers {
+func PastWorkers(p *history.Past) api.Workers {
 	list := p.Workers()
 	list.At = history.TimeOf(p.Table.State())
 	list.Away = awayIntents(p.Table.State())
@@ -127,19 +128,19 @@ func workerStatusesAt(p *history.Past) (list []workerStatus) {
 }
 
 // fillHistoricalReplicas fills in the leader and the replicas of a historical status.
-func fillHistoricalReplicas(out *admin.Status, members []raftnode.Member, seen observation.Conditions) {
-	leader := seen[observation.KeyOf(&admin.Event{Op: observation.Leader})]
+func fillHistoricalReplicas(out *api.Status, members []raftnode.Member, seen observation.Conditions) {
+	leader := seen[observation.KeyOf(&api.Event{Op: observation.Leader})]
 	k := &out.Cluster
 	k.Leader, k.Term = leader.Peer, leader.Term
 	if k.Leader != "" {
 		k.LeaderSince = &leader.Time
 	} else {
-		out.Problems = append(out.Problems, admin.Problem{Code: problem.NoLeader, Detail: leader.Detail, Since: leader.Time})
+		out.Problems = append(out.Problems, api.Problem{Code: problem.NoLeader, Detail: leader.Detail, Since: leader.Time})
 	}
 	answering := 0
 	for _, m := range members {
-		lost, away := seen[observation.KeyOf(&admin.Event{Op: observation.Lost, Peer: m.Name})]
-		r := admin.Replica{ID: m.ID, Name: m.Name, Role: "follower", Voter: m.Voter, Reachable: !away, Ready: !away}
+		lost, away := seen[observation.KeyOf(&api.Event{Op: observation.Lost, Peer: m.Name})]
+		r := api.Replica{ID: m.ID, Name: m.Name, Role: "follower", Voter: m.Voter, Reachable: !away, Ready: !away}
 		switch {
 		case m.Name == k.Leader:
 			r.Role = "leader"
@@ -147,7 +148,7 @@ func fillHistoricalReplicas(out *admin.Status, members []raftnode.Member, seen o
 			r.Role = "non-voter"
 		}
 		if away {
-			out.Problems = append(out.Problems, admin.Problem{Code: problem.ReplicaUnreachable, Replica: m.Name, Detail: lost.Detail, Since: lost.Time})
+			out.Problems = append(out.Problems, api.Problem{Code: problem.ReplicaUnreachable, Replica: m.Name, Detail: lost.Detail, Since: lost.Time})
 		}
 		if m.Voter {
 			k.Voters++

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
@@ -20,8 +20,8 @@ import (
 
 func TestPastStatusFollowsTheObservations(t *testing.T) {
 	dir := historytest.Incident(t)
-	historytest.Observe(t, dir, "lb2", "21:20:00").See("21:20:01", 6, admin.Event{Op: observation.Leader},
-		admin.Event{Op: observation.Lost, Peer: "lb1"}, admin.Event{Op: observation.Problem, Code: "disk_full", Peer: "lb2"}).Stop("21:21:00", 6)
+	historytest.Observe(t, dir, "lb2", "21:20:00").See("21:20:01", 6, api.Event{Op: observation.Leader},
+		api.Event{Op: observation.Lost, Peer: "lb1"}, api.Event{Op: observation.Problem, Code: "disk_full", Peer: "lb2"}).Stop("21:21:00", 6)
 	entries, err := archive.OpenReader(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestPastStatusFollowsTheObservations(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := BuildPast(&PastInput{Past: past, Self: admin.Self{Name: "lb1"}, Members: []raftnode.Member{{Name: "lb1", Self: true, Voter: true}, {Name: "lb2", Voter: true}}})
+		s := BuildPast(&PastInput{Past: past, Self: api.Self{Name: "lb1"}, Members: []raftnode.Member{{Name: "lb1", Self: true, Voter: true}, {Name: "lb2", Voter: true}}})
 		var problems []string
 		for _, p := range s.Problems {
 			problems = append(problems, p.Code+" "+p.Since.Format("15:04:05"))
@@ -75,10 +75,10 @@ func TestConditionsNameEachUnavailableSite(t *testing.T) {
 func TestFirstRegistrationIsNoOutage(t *testing.T) {
 	s := scenario{}.worker("shop-1", "a", "shop.example", "/")
 	in := inputOf(s[:len(s)-1].state(t)) // without its STATUS
-	outage := []admin.Event{{Op: observation.Unavailable, Context: "/", Alias: "shop.example"}}
+	outage := []api.Event{{Op: observation.Unavailable, Context: "/", Alias: "shop.example"}}
 	for _, c := range []struct {
 		age      time.Duration
-		previous []admin.Event
+		previous []api.Event
 		want     bool
 	}{{time.Second, nil, false}, {time.Second, outage, true}, {time.Minute, nil, true}} {
 		in.Now = time.UnixMilli(in.State.Time()).Add(c.age)
@@ -97,29 +97,29 @@ func TestSlowWorkerIsObserved(t *testing.T) {
 }
 
 // observedPast returns a point in time at which lb1 had the given observations, and lb2 had none.
-func observedPast(state *fsm.State, events ...admin.Event) *history.Past {
+func observedPast(state *fsm.State, events ...api.Event) *history.Past {
 	picture := observation.Picture{"lb1": observation.Conditions{}.After(events), "lb2": {}}
 	return &history.Past{State: state, Table: proxy.TableOf(state), Instant: testTime, Picture: picture}
 }
 
 func TestPastStatusDescribesReplicasAndRecordedProblems(t *testing.T) {
 	past := observedPast(shop.state(t),
-		admin.Event{Op: observation.Leader, Peer: "lb1", Term: 4, Time: testTime},
-		admin.Event{Op: observation.Unavailable, Context: "/shop"}, // the state decides this
-		admin.Event{Op: observation.Outlier, Route: "w1", Context: "/shop", Detail: "9 errors", Time: testTime})
-	s := BuildPast(&PastInput{Past: past, Self: admin.Self{Name: "lb1"}, Members: []raftnode.Member{
+		api.Event{Op: observation.Leader, Peer: "lb1", Term: 4, Time: testTime},
+		api.Event{Op: observation.Unavailable, Context: "/shop"}, // the state decides this
+		api.Event{Op: observation.Outlier, Route: "w1", Context: "/shop", Detail: "9 errors", Time: testTime})
+	s := BuildPast(&PastInput{Past: past, Self: api.Self{Name: "lb1"}, Members: []raftnode.Member{
 		{Name: "lb1", Self: true, Voter: true}, {Name: "lb2", Voter: true}, {Name: "lb3", Voter: true}, {Name: "lb4"}}})
-	wantEqual(t, "problems", s.Problems, []admin.Problem{
+	wantEqual(t, "problems", s.Problems, []api.Problem{
 		{Code: problem.WorkerOutlier, Worker: "w1", Context: "/shop", Detail: "/shop is an outlier on w1: 9 errors", Since: testTime}})
-	wantEqual(t, "cluster", s.Cluster, admin.Cluster{Leader: "lb1", LeaderSince: &testTime, Term: 4, Voters: 3, WantedVoters: 3, FailureTolerance: 1, Healthy: true, Sound: true})
-	wantEqual(t, "this replica", s.Replica, admin.Self{Name: "lb1", Role: "leader", Voter: true, Ready: true, StateHash: past.State.Hash().String()})
-	wantEqual(t, "the non-voter", s.Replicas[3], admin.Replica{Name: "lb4", Role: "non-voter", Reachable: true, Ready: true})
+	wantEqual(t, "cluster", s.Cluster, api.Cluster{Leader: "lb1", LeaderSince: &testTime, Term: 4, Voters: 3, WantedVoters: 3, FailureTolerance: 1, Healthy: true, Sound: true})
+	wantEqual(t, "this replica", s.Replica, api.Self{Name: "lb1", Role: "leader", Voter: true, Ready: true, StateHash: past.State.Hash().String()})
+	wantEqual(t, "the non-voter", s.Replicas[3], api.Replica{Name: "lb4", Role: "non-voter", Reachable: true, Ready: true})
 	wantEqual(t, "clients", s.Clients, "served")
 }
 
 func TestPastClientsAreNotCalledServedIfACertificateMayHaveExpired(t *testing.T) {
 	for want, s := range map[string]scenario{"": shop, "failing": shop.down("w1").down("w2")} {
-		past := observedPast(s.state(t), admin.Event{Op: observation.Problem, Code: problem.CertificateExpires})
+		past := observedPast(s.state(t), api.Event{Op: observation.Problem, Code: problem.CertificateExpires})
 		wantEqual(t, "clients", BuildPast(&PastInput{Past: past}).Clients, want)
 	}
 }
@@ -127,18 +127,18 @@ func TestPastClientsAreNotCalledServedIfACertificateMayHaveExpired(t *testing.T)
 func TestPastWorkerIsSuspectOnlyIfItWasInService(t *testing.T) {
 	for isFlapping, why := range map[bool]string{false: "unreachable", true: "intermittently unreachable"} {
 		past := observedPast(shop.down("w2").state(t),
-			admin.Event{Op: observation.Lost, Route: "w1", Flapping: isFlapping},
-			admin.Event{Op: observation.Lost, Route: "w2", Flapping: isFlapping})
+			api.Event{Op: observation.Lost, Route: "w1", Flapping: isFlapping},
+			api.Event{Op: observation.Lost, Route: "w2", Flapping: isFlapping})
 		wantEqual(t, why, BuildPast(&PastInput{Past: past}).Workers.Trouble,
-			[]admin.WorkerTrouble{{Route: "w1", Status: "suspect", Why: why + ": seen by lb1, but not by lb2"}})
+			[]api.WorkerTrouble{{Route: "w1", Status: "suspect", Why: why + ": seen by lb1, but not by lb2"}})
 	}
 }
 
 func TestPastWorkersHaveTheirTimeZonesAndUnavailableApplications(t *testing.T) {
 	list := PastWorkers(observedPast(scenario{}.settings(withZones).workerIn("b", "w1", "a.example", "/shop").down("w1").state(t)))
 	wantEqual(t, "time", list.At, "1970-01-01T00:00:03Z")
-	wantEqual(t, "zones", list.Zones, &admin.Zones{List: []admin.Zone{{Name: "a"}, {Name: "b", Workers: 1}, {Name: "c"}}})
-	wantEqual(t, "unavailable", list.Unavailable, []admin.Unavailable{
+	wantEqual(t, "zones", list.Zones, &api.Zones{List: []api.Zone{{Name: "a"}, {Name: "b", Workers: 1}, {Name: "c"}}})
+	wantEqual(t, "unavailable", list.Unavailable, []api.Unavailable{
 		{Context: "/shop", Host: "a.example", Hosts: []string{"a.example"}, Workers: []string{"w1"}, Why: "w1 down"}})
 }
 
@@ -149,7 +149,7 @@ func TestPastClientsAreUnknownWithoutAnObserver(t *testing.T) {
 }
 
 func TestRecordedProblemDoesNotRepeatADerivedOne(t *testing.T) {
-	derived := []admin.Problem{{Code: problem.FewWorkers}}
-	seen := observation.Conditions{}.After([]admin.Event{{Op: observation.Problem, Code: problem.FewWorkers}})
+	derived := []api.Problem{{Code: problem.FewWorkers}}
+	seen := observation.Conditions{}.After([]api.Event{{Op: observation.Problem, Code: problem.FewWorkers}})
 	wantEqual(t, "problems", withRecordedProblems(derived, seen), derived)
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -20,7 +20,7 @@ const maxHealthProblems = 20
 
 // healthProblems returns a problem for each application that fails its health check on all workers, and one
 // for each other unhealthy application on a worker. Unreachable workers are reported elsewhere.
-func healthProblems(a *analysis) (list []admin.Problem) {
+func healthProblems(a *analysis) (list []api.Problem) {
 	type application struct {
 		id       appid.ID
 		balancer string
@@ -39,7 +39,7 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 			if h.Standby || isHeldUnderAllNames(a.State, name) {
 				continue
 			}
-			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: cmp.Or(name.Host, h.alias), Host: name.Host, Worker: string(w.node.Route),
+			p := api.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: cmp.Or(name.Host, h.alias), Host: name.Host, Worker: string(w.node.Route),
 				Detail: fmt.Sprintf("%s on worker %s %s", name, w.node.Route, &h.ContextHealth)}
 			if h.State == route.HealthFailing {
 				p.Code = problem.HealthCheckFailing
@@ -60,34 +60,34 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 			list = append(list, p)
 		}
 	}
-	return slices.DeleteFunc(list, func(p admin.Problem) bool {
+	return slices.DeleteFunc(list, func(p api.Problem) bool {
 		count[p.Code]++
 		return count[p.Code] > maxHealthProblems
 	})
 }
 
 // overLimitProblems returns a problem for each limit that a worker exceeds, up to a fixed maximum.
-func overLimitProblems(a *analysis) (problems []admin.Problem) {
+func overLimitProblems(a *analysis) (problems []api.Problem) {
 	const limit = 10
 	for _, n := range a.State.Nodes() {
 		for _, m := range stateview.MissingOf(n) {
 			if len(problems) == limit {
 				return problems
 			}
-			problems = append(problems, admin.Problem{Code: problem.OverLimit, Detail: "worker " + string(n.Route) + ": " + m.String(), Since: m.Since})
+			problems = append(problems, api.Problem{Code: problem.OverLimit, Detail: "worker " + string(n.Route) + ": " + m.String(), Since: m.Since})
 		}
 	}
 	return problems
 }
 
 // rolloutProblems reports the automatic rollbacks that no operator has acknowledged by finishing the rollout.
-func rolloutProblems(a *analysis) (list []admin.Problem) {
+func rolloutProblems(a *analysis) (list []api.Problem) {
 	for _, r := range a.State.Rollouts() {
 		if r.State == fsm.RolloutRolledBack && r.By == "" {
 			name := appid.OfRollout(a.State, r).String()
 			qualifier := appid.RolloutQualifier(a.State, r)
 			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", appid.InBalancer(name, qualifier), r.Target())
-			list = append(list, admin.Problem{Code: problem.RolledBack, Since: time.UnixMilli(r.Since).UTC(), Context: string(r.Path), Alias: r.Alias,
+			list = append(list, api.Problem{Code: problem.RolledBack, Since: time.UnixMilli(r.Since).UTC(), Context: string(r.Path), Alias: r.Alias,
 				Host: appid.MainOf(r.Alias), Application: name, Qualifier: qualifier, Summary: summary, Detail: summary + ": " + r.Reason})
 		}
 	}
@@ -98,8 +98,8 @@ func rolloutProblems(a *analysis) (list []admin.Problem) {
 const lastingDoubt = time.Minute
 
 // doubtProblems reports the deployments whose new version has users, and stays in doubt.
-func doubtProblems(a *analysis) (list []admin.Problem) {
-	add := func(p admin.Problem, doubt string) {
+func doubtProblems(a *analysis) (list []api.Problem) {
+	add := func(p api.Problem, doubt string) {
 		if !p.Since.IsZero() && a.Now.Sub(p.Since) >= lastingDoubt {
 			p.Host = appid.MainOf(p.Alias)
 			p.Summary = "the new version of " + appid.InBalancer(p.Application, p.Qualifier) + " is in doubt"
@@ -109,22 +109,22 @@ func doubtProblems(a *analysis) (list []admin.Problem) {
 	}
 	for _, r := range a.Rollouts {
 		if r.Step > 0 {
-			add(admin.Problem{Code: problem.RolloutInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.Name(), Qualifier: r.Qualifier}, r.Doubt)
+			add(api.Problem{Code: problem.RolloutInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.Name(), Qualifier: r.Qualifier}, r.Doubt)
 		}
 	}
 	for _, r := range a.Rolls {
 		if !r.SkipJudgement {
-			add(admin.Problem{Code: problem.RollInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.ID().String(), Qualifier: r.Qualifier}, r.Doubt)
+			add(api.Problem{Code: problem.RollInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.ID().String(), Qualifier: r.Qualifier}, r.Doubt)
 		}
 	}
 	return list
 }
 
 // overloadProblems reports the applications that are at their concurrency limit.
-func overloadProblems(a *analysis) (list []admin.Problem) {
+func overloadProblems(a *analysis) (list []api.Problem) {
 	for _, u := range a.status.Concurrency {
 		if summary := u.Application + " is overloaded"; u.IsOverloaded() {
-			list = append(list, admin.Problem{Code: problem.Overloaded, Since: u.OverloadedSince, Context: u.Context, Alias: u.Alias,
+			list = append(list, api.Problem{Code: problem.Overloaded, Since: u.OverloadedSince, Context: u.Context, Alias: u.Alias,
 				Host: appid.MainOf(u.Alias), Application: u.Alias + u.Context, Summary: summary, Detail: summary + ": " + u.String()})
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -17,7 +17,7 @@ import (
 
 // unservedProblems reports the applications that have no available worker. Applications with the same
 // cause share a problem, because one worker can have thousands.
-func unservedProblems(a *analysis) (list []admin.Problem) {
+func unservedProblems(a *analysis) (list []api.Problem) {
 	type kind struct {
 		secondary      bool
 		cause, replica string
@@ -38,9 +38,9 @@ func unservedProblems(a *analysis) (list []admin.Problem) {
 }
 
 // unservedProblem combines applications of one kind into a problem.
-func (a availability) unservedProblem(apps []unservedApp) admin.Problem {
+func (a availability) unservedProblem(apps []unservedApp) api.Problem {
 	first := &apps[0]
-	p := admin.Problem{Code: problem.NoUsableWorker, Replica: first.replica, Context: first.Path, Alias: a.aliasOf(first),
+	p := api.Problem{Code: problem.NoUsableWorker, Replica: first.replica, Context: first.Path, Alias: a.aliasOf(first),
 		Host: first.mainHost(a.table.State()), Cause: a.causeCode(first)}
 	if first.Secondary {
 		p.Code = problem.AliasUnserved
@@ -137,23 +137,23 @@ func (a availability) aliasOf(u *unservedApp) string {
 
 // reportedShortages returns the applications with fewer workers than their min_workers, except those
 // without any whose path is already reported, and those that are out of service on purpose.
-func reportedShortages(state *fsm.State, w *admin.WorkerSums) []admin.Shortage {
+func reportedShortages(state *fsm.State, w *api.WorkerSums) []api.Shortage {
 	reported := map[string]bool{}
 	for _, u := range w.Unavailable {
 		reported[u.Context] = true
 	}
-	return slices.DeleteFunc(slices.Clone(w.Shortages), func(x admin.Shortage) bool {
+	return slices.DeleteFunc(slices.Clone(w.Shortages), func(x api.Shortage) bool {
 		return (x.Available == 0 && reported[x.Context]) || isHeldOnAllWorkers(state, x.Context, x.Hosts)
 	})
 }
 
-func shortageID(x admin.Shortage) appid.ID {
+func shortageID(x api.Shortage) appid.ID {
 	return appid.ID{Host: appid.MainOf(x.Hosts...), Path: fsm.Path(x.Context)}
 }
 
 // shortageProblems combines the reported shortages into a problem.
-func shortageProblems(a *analysis) []admin.Problem {
-	p := admin.Problem{Code: problem.FewWorkers}
+func shortageProblems(a *analysis) []api.Problem {
+	p := api.Problem{Code: problem.FewWorkers}
 	var paths, details []string
 	for _, x := range reportedShortages(a.Table.State(), &a.status.Workers) {
 		id := shortageID(x)
@@ -173,7 +173,7 @@ func shortageProblems(a *analysis) []admin.Problem {
 	const prefix = "too few workers for "
 	p.Summary = prefix + textfmt.Some(slices.Compact(paths), 3)
 	p.Detail = prefix + textfmt.Some(details, 3)
-	return []admin.Problem{p}
+	return []api.Problem{p}
 }
 
 // exactHost returns the first host that is not a wildcard, or "".

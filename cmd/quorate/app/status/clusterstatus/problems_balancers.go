@@ -7,14 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // disagreementProblems reports, for each balancer, the workers whose session settings do not apply.
-func disagreementProblems(a *analysis) (list []admin.Problem) {
+func disagreementProblems(a *analysis) (list []api.Problem) {
 	state := a.Table.LocalState()
 	workers := map[string]map[string][]string{} // by balancer and setting
 	for d := range a.Table.Deployments() {
@@ -38,7 +38,7 @@ func disagreementProblems(a *analysis) (list []admin.Problem) {
 		}
 		slices.Sort(parts)
 		summary := "workers disagree with the settings of the balancer " + name
-		list = append(list, admin.Problem{Code: problem.WorkersDisagree, Summary: summary, Detail: summary + ": it uses " + strings.Join(parts, "; ")})
+		list = append(list, api.Problem{Code: problem.WorkersDisagree, Summary: summary, Detail: summary + ": it uses " + strings.Join(parts, "; ")})
 	}
 	return list
 }

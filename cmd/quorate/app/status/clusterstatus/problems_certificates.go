@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
 	"github.com/quorate/quorate/internal/problem"
@@ -15,7 +15,7 @@ import (
 
 // emptyListenerProblems reports this replica's listeners that depend on ACME while there are no hosts.
 // Hosts that are only in the configuration file are about to be applied, or are reported as drift.
-func emptyListenerProblems(a *analysis) (problems []admin.Problem) {
+func emptyListenerProblems(a *analysis) (problems []api.Problem) {
 	if a.State.ClusterID() == "" || len(a.State.Settings().ACME.Hosts) > 0 || len(a.LatestConfig.Shared.ACME.Hosts) > 0 {
 		return nil
 	}
@@ -25,7 +25,7 @@ func emptyListenerProblems(a *analysis) (problems []admin.Problem) {
 			continue
 		}
 		if t.CertFile == "" && len(t.Certificates) == 0 {
-			problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Replica: a.Self.Name,
+			problems = append(problems, api.Problem{Code: problem.ACMENoCertificate, Replica: a.Self.Name,
 				Detail: "has no certificate for " + l.Address + ": set shared.acme.hosts with quorate config apply"})
 		}
 	}
@@ -36,19 +36,19 @@ func emptyListenerProblems(a *analysis) (problems []admin.Problem) {
 const maxCertificateProblems = 10
 
 // orderProblems reports the hosts whose certificate could not be obtained or has expired.
-func orderProblems(a *analysis) []admin.Problem {
-	var expired, missing, failing []admin.Problem
+func orderProblems(a *analysis) []api.Problem {
+	var expired, missing, failing []api.Problem
 	for _, c := range a.Certificates {
-		hasFailed := c.State == admin.CertificateFailing || c.State == admin.CertificateExpired
-		if c.Source != admin.CertificateFromACME || !hasFailed {
+		hasFailed := c.State == api.CertificateFailing || c.State == api.CertificateExpired
+		if c.Source != api.CertificateFromACME || !hasFailed {
 			continue
 		}
-		p := admin.Problem{Code: problem.ACMENoCertificate, Alias: c.Names[0], Detail: c.Names[0] + " has no certificate"}
+		p := api.Problem{Code: problem.ACMENoCertificate, Alias: c.Names[0], Detail: c.Names[0] + " has no certificate"}
 		if c.NotAfter != nil {
 			p.Detail = "the certificate of " + c.Names[0] + " " + listenertls.DescribeExpiry(*c.NotAfter, a.Now)
 			p.Since = *c.NotAfter
 		}
-		if c.State == admin.CertificateExpired && !hasValidFile(a.Certificates, p.Alias) {
+		if c.State == api.CertificateExpired && !hasValidFile(a.Certificates, p.Alias) {
 			p.Cause = problem.CauseExpired
 			p.Summary = "the certificate of " + p.Alias + " has expired"
 		}
@@ -58,7 +58,7 @@ func orderProblems(a *analysis) []admin.Problem {
 		if c.RetryAt != nil {
 			p.Detail += describeRetry(*c.RetryAt, a.Now)
 		}
-		if c.NotAfter != nil && c.State == admin.CertificateFailing {
+		if c.NotAfter != nil && c.State == api.CertificateFailing {
 			p.Code = problem.ACMERenewalFailing
 			failing = append(failing, p)
 		} else if p.Cause == problem.CauseExpired {
@@ -72,21 +72,21 @@ func orderProblems(a *analysis) []admin.Problem {
 }
 
 // hasValidFile reports whether a certificate from a file can replace the ACME certificate of a host.
-func hasValidFile(all []admin.Certificate, host string) bool {
+func hasValidFile(all []api.Certificate, host string) bool {
 	_, domain, _ := strings.Cut(host, ".")
-	return slices.ContainsFunc(all, func(c admin.Certificate) bool {
+	return slices.ContainsFunc(all, func(c api.Certificate) bool {
 		covers := slices.Contains(c.Names, host) || slices.Contains(c.Names, "*."+domain)
-		return covers && c.Source == admin.CertificateFromFile && c.State != admin.CertificateExpired
+		return covers && c.Source == api.CertificateFromFile && c.State != api.CertificateExpired
 	})
 }
 
 // accountProblems reports a failed change to the registered account, which does not affect the hosts.
-func accountProblems(a *analysis) []admin.Problem {
+func accountProblems(a *analysis) []api.Problem {
 	account := a.State.ACMERecord("")
 	if account.Failures == 0 || account.AccountURL == "" {
 		return nil
 	}
-	return []admin.Problem{{Code: problem.ACMEAccountFailing, Since: time.UnixMilli(account.FailingSince).UTC(),
+	return []api.Problem{{Code: problem.ACMEAccountFailing, Since: time.UnixMilli(account.FailingSince).UTC(),
 		Detail: "ACME account: " + account.Error + describeRetry(time.UnixMilli(account.RetryAt), a.Now)}}
 }
 
@@ -98,7 +98,7 @@ func describeRetry(at, now time.Time) string {
 }
 
 // servingProblems reports what keeps the replicas from serving the stored certificates.
-func servingProblems(a *analysis) (problems []admin.Problem) {
+func servingProblems(a *analysis) (problems []api.Problem) {
 	if len(a.State.Settings().ACME.Hosts) == 0 {
 		return nil
 	}
@@ -114,25 +114,25 @@ func servingProblems(a *analysis) (problems []admin.Problem) {
 			}
 		}
 		if len(hosts) > 0 {
-			problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Replica: m.Name, Alias: hosts[0],
+			problems = append(problems, api.Problem{Code: problem.ACMENoCertificate, Replica: m.Name, Alias: hosts[0],
 				Detail: "lacks the secret that encrypts the private key of " + textfmt.Some(hosts, 3)})
 		}
 	}
 	if !served {
-		problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Detail: "no traffic listener has tls.acme: true, so the certificates of shared.acme.hosts are not served"})
+		problems = append(problems, api.Problem{Code: problem.ACMENoCertificate, Detail: "no traffic listener has tls.acme: true, so the certificates of shared.acme.hosts are not served"})
 	}
 	return problems
 }
 
 // expiryProblems returns a problem for each certificate on any replica that has expired or expires
 // soon.
-func expiryProblems(a *analysis) []admin.Problem {
-	var problems []admin.Problem
+func expiryProblems(a *analysis) []api.Problem {
+	var problems []api.Problem
 	for _, m := range a.Members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.Certificates)) {
 			end := m.Report.Certificates[file]
 			since := m.Report.ExpiringSince[file]
-			p := admin.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: since}
+			p := api.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: since}
 			if end.Before(a.Now) && m.Reachable {
 				p.Cause = problem.CauseExpired
 				p.Summary = "the certificate " + file + " of " + m.Name + " has expired"
@@ -144,10 +144,10 @@ func expiryProblems(a *analysis) []admin.Problem {
 }
 
 // crlProblems returns a problem for each overdue CRL on any replica.
-func crlProblems(a *analysis) (problems []admin.Problem) {
+func crlProblems(a *analysis) (problems []api.Problem) {
 	for _, m := range a.Members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.CRLs)) {
-			p := admin.Problem{Code: problem.CRLExpires, Replica: m.Name, Detail: "CRL " + file + " " + listenertls.DescribeExpiry(m.Report.CRLs[file], a.Now)}
+			p := api.Problem{Code: problem.CRLExpires, Replica: m.Name, Detail: "CRL " + file + " " + listenertls.DescribeExpiry(m.Report.CRLs[file], a.Now)}
 			if end := m.Report.CRLs[file]; end.Before(a.Now) {
 				p.Since = end
 			}

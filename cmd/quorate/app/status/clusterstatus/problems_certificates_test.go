@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
@@ -25,7 +25,7 @@ func TestListenerIsEmptyIfItHasOnlyACMEWithoutHosts(t *testing.T) {
 		{Address: ":445", TLS: &config.TrafficTLS{ACME: true, TLS: config.TLS{CertFile: "a.pem"}}},
 		{Address: ":446", TLS: &config.TrafficTLS{ACME: true, Certificates: []config.Certificate{{}}}},
 	}
-	wantEqual(t, "without hosts", emptyListenerProblems(analyze(in)), []admin.Problem{{Code: problem.ACMENoCertificate, Replica: "lb1",
+	wantEqual(t, "without hosts", emptyListenerProblems(analyze(in)), []api.Problem{{Code: problem.ACMENoCertificate, Replica: "lb1",
 		Detail: "has no certificate for :443: set shared.acme.hosts with quorate config apply"}})
 	in.State = shop.settings(withACMEHost).state(t)
 	wantEqual(t, "with hosts in the state", emptyListenerProblems(analyze(in)), nil)
@@ -38,7 +38,7 @@ func TestListenerIsEmptyIfItHasOnlyACMEWithoutHosts(t *testing.T) {
 func TestFailedOrdersAreListedByUrgency(t *testing.T) {
 	earlier, later := testTime.Add(-time.Minute), testTime.Add(2*time.Minute)
 	in := inputOf(shop.state(t))
-	in.Certificates = []admin.Certificate{
+	in.Certificates = []api.Certificate{
 		{Names: []string{"valid.example"}, Source: "acme", State: "valid"},
 		{Names: []string{"due.example"}, Source: "acme", State: "failing", NotAfter: &later, RetryAt: &earlier},
 		{Names: []string{"new.example"}, Source: "acme", State: "failing", FailingSince: &earlier, Error: "refused", RetryAt: &later},
@@ -47,7 +47,7 @@ func TestFailedOrdersAreListedByUrgency(t *testing.T) {
 		{Names: []string{"a.spare.example"}, Source: "acme", State: "expired", NotAfter: &earlier},
 		{Names: []string{"*.spare.example"}, Source: "file", State: "valid"},
 	}
-	wantEqual(t, "problems", orderProblems(analyze(in)), []admin.Problem{
+	wantEqual(t, "problems", orderProblems(analyze(in)), []api.Problem{
 		{Code: problem.ACMENoCertificate, Alias: "old.example", Since: earlier, Detail: "the certificate of old.example expired 1m ago",
 			Cause: problem.CauseExpired, Summary: "the certificate of old.example has expired"},
 		{Code: problem.ACMENoCertificate, Alias: "new.example", Since: earlier, Detail: "new.example has no certificate: refused; next attempt in 2m"},
@@ -71,13 +71,13 @@ func TestReplicaThatServesCertificatesNeedsTheirSecret(t *testing.T) {
 		m.Report.ACME.Challenges, m.Report.ACME.SecretIDs = []string{autotls.TLSALPN01}, []string{secret}
 		return m
 	}
-	problemsWith := func(m raftnode.Member) []admin.Problem {
+	problemsWith := func(m raftnode.Member) []api.Problem {
 		return servingProblems(reportsOf(state, testTime, m, raftnode.Member{Name: "lb2", Reachable: true}))
 	}
 	wantEqual(t, "with the secret", problemsWith(serving("new", true)), nil)
 	wantEqual(t, "unreachable", problemsWith(serving("old", false)), nil)
 	wantEqual(t, "without a report", problemsWith(raftnode.Member{}), nil)
-	wantEqual(t, "without the secret", problemsWith(serving("old", true)), []admin.Problem{{Code: problem.ACMENoCertificate,
+	wantEqual(t, "without the secret", problemsWith(serving("old", true)), []api.Problem{{Code: problem.ACMENoCertificate,
 		Replica: "lb1", Alias: "a.example", Detail: "lacks the secret that encrypts the private key of a.example"}})
 }
 
@@ -86,7 +86,7 @@ func TestExpiredFilesOfAnUnreachableReplicaDoNotFailClients(t *testing.T) {
 	files := map[string]time.Time{"a.pem": end}
 	since := map[string]time.Time{"a.pem": end.AddDate(0, 0, -14)}
 	a := reportsOf(nil, testTime, raftnode.Member{Name: "lb2", Report: raftnode.Report{Certificates: files, ExpiringSince: since, CRLs: files}})
-	wantEqual(t, "problems", a.detect([]detector{expiryProblems, crlProblems}), []admin.Problem{
+	wantEqual(t, "problems", a.detect([]detector{expiryProblems, crlProblems}), []api.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate a.pem expired 1m ago", Since: end.AddDate(0, 0, -14)},
 		{Code: problem.CRLExpires, Replica: "lb2", Detail: "CRL a.pem expired 1m ago", Since: end},
 	})
@@ -97,7 +97,7 @@ func TestExpiryProblemStartsWhenItsReplicaSays(t *testing.T) {
 	since := end.Add(-40 * time.Hour)
 	report := raftnode.Report{Certificates: map[string]time.Time{"a.pem": end}, ExpiringSince: map[string]time.Time{"a.pem": since}}
 	a := reportsOf(nil, testTime, raftnode.Member{Name: "lb2", Reachable: true, Report: report})
-	wantEqual(t, "problems", expiryProblems(a), []admin.Problem{
+	wantEqual(t, "problems", expiryProblems(a), []api.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate a.pem expires in 10h", Since: since},
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/siteimpact"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
@@ -25,13 +25,13 @@ const maxHostProblems = 5
 func ignoresHosts(t *route.Table) bool { return t.State().Settings().UseAlias == "false" }
 
 // unregisteredHostProblems reports the remembered host names that no worker registers.
-func unregisteredHostProblems(a *analysis) (list []admin.Problem) {
+func unregisteredHostProblems(a *analysis) (list []api.Problem) {
 	if ignoresHosts(a.Table) {
 		return nil
 	}
 	add := func(name, cause, effect string) {
 		summary := "no worker registers the host name " + name
-		list = append(list, admin.Problem{Code: problem.HostUnregistered, Cause: cause, Host: name, Alias: name, Summary: summary, Detail: summary + ", so " + effect})
+		list = append(list, api.Problem{Code: problem.HostUnregistered, Cause: cause, Host: name, Alias: name, Summary: summary, Detail: summary + ", so " + effect})
 	}
 	for _, name := range refusedHosts(a.Table, maxHostProblems+1, a.missedHosts()) {
 		if pathOfOnlySite(a.Table) != "" {
@@ -117,44 +117,44 @@ func newlyRefusedHosts(before, after *route.Table) (losses []loss) {
 }
 
 // leftOutProblems reports the workers that get no requests, because they have neither a site nor an alias.
-func leftOutProblems(a *analysis) (list []admin.Problem) {
+func leftOutProblems(a *analysis) (list []api.Problem) {
 	workers := a.Table.LeftOutWorkers()
 	for _, w := range workers[:min(len(workers), maxHostProblems)] {
 		summary := "no requests reach " + w.Route
-		list = append(list, admin.Problem{Code: problem.WorkerWithoutSite, Worker: w.Route, Summary: summary,
+		list = append(list, api.Problem{Code: problem.WorkerWithoutSite, Worker: w.Route, Summary: summary,
 			Detail: summary + ", because no site has the balancer " + w.Record().Config.Balancer + ", and no alias applies"})
 	}
 	return list
 }
 
 // mismatchProblems reports the hosts of declared sites whose requests reach another application.
-func mismatchProblems(a *analysis) (list []admin.Problem) {
+func mismatchProblems(a *analysis) (list []api.Problem) {
 	isListed := map[string]bool{}
 	for _, m := range siteimpact.Mismatches(a.Table) {
 		if isListed[m.Host] || len(list) == maxHostProblems {
 			continue
 		}
 		isListed[m.Host] = true
-		list = append(list, admin.Problem{Code: problem.AliasesDiffer, Host: m.Host, Alias: m.Host,
+		list = append(list, api.Problem{Code: problem.AliasesDiffer, Host: m.Host, Alias: m.Host,
 			Summary: "the requests for " + m.Host + " reach another application", Detail: m.Effect()})
 	}
 	return list
 }
 
 // hostLimitProblems reports a full list of remembered host names, if host names affect routing.
-func hostLimitProblems(a *analysis) []admin.Problem {
+func hostLimitProblems(a *analysis) []api.Problem {
 	_, full := a.Table.HostUsage()
 	if !full || ignoresHosts(a.Table) {
 		return nil
 	}
 	const summary = "the limit of remembered host names is reached"
-	return []admin.Problem{{Code: problem.HostsFull, Summary: summary,
+	return []api.Problem{{Code: problem.HostsFull, Summary: summary,
 		Detail: summary + ", so a new site's requests can reach another site while it has no worker"}}
 }
 
 // displacingHosts returns the claimed host names that do not reach f, if f has vanished for its clients although
 // workers without a site name have it.
-func displacingHosts(t *route.Table, f *admin.FailingApplication) []string {
+func displacingHosts(t *route.Table, f *api.FailingApplication) []string {
 	id := failingID(f)
 	if f.Cause != outcome.Vanished || id.Host != "" || t.ApplicationAt("unknown.invalid", id.Path) != id {
 		return nil

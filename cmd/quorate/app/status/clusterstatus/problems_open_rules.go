@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
@@ -35,13 +35,13 @@ func FindOpenRules(t *route.Table, now time.Time, previous *OpenRules) *OpenRule
 }
 
 // openRuleProblems reports the access rules that never take effect, or that clients can avoid.
-func openRuleProblems(a *analysis) (list []admin.Problem) {
+func openRuleProblems(a *analysis) (list []api.Problem) {
 	if a.OpenRules == nil {
 		return nil
 	}
 	all := a.OpenRules.list
 	for _, x := range all[:min(len(all), maxOpenRuleProblems)] {
-		list = append(list, admin.Problem{Code: problem.AccessRuleOpen, Summary: fmt.Sprintf("shared.rules[%d].%s does not protect", x.Rule, x.Key),
+		list = append(list, api.Problem{Code: problem.AccessRuleOpen, Summary: fmt.Sprintf("shared.rules[%d].%s does not protect", x.Rule, x.Key),
 			Detail: x.Effect, Remedy: x.MarkdownRemedy() + "."})
 	}
 	return list

@@ -7,21 +7,21 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // localFailureProblems returns a problem for each local failure of each reachable replica.
-func localFailureProblems(a *analysis) (problems []admin.Problem) {
+func localFailureProblems(a *analysis) (problems []api.Problem) {
 	for _, m := range a.Members {
 		if !m.Reachable {
 			continue
 		}
 		for _, f := range m.Report.LocalFailures {
 			since := a.Now.Add(-m.ReportAge - time.Duration(f.Age)*time.Millisecond)
-			problems = append(problems, admin.Problem{Code: f.Code, Replica: m.Name, Detail: f.Detail, Since: since})
+			problems = append(problems, api.Problem{Code: f.Code, Replica: m.Name, Detail: f.Detail, Since: since})
 		}
 	}
 	return problems
@@ -30,7 +30,7 @@ func localFailureProblems(a *analysis) (problems []admin.Problem) {
 // localDriftProblems returns a problem for each local setting or token file that differs between
 // reachable replicas. It compares only digests that were made with the same secret, and ignores
 // replicas that publish none for a key.
-func localDriftProblems(a *analysis) (problems []admin.Problem) {
+func localDriftProblems(a *analysis) (problems []api.Problem) {
 	type setting struct{ key, secret string }
 	replicas := map[setting]map[string][]string{} // by digest
 	for _, m := range a.Members {
@@ -56,24 +56,24 @@ func localDriftProblems(a *analysis) (problems []admin.Problem) {
 			groups = append(groups, "["+strings.Join(names, ", ")+"]")
 		}
 		slices.SortFunc(groups, textfmt.Natural)
-		p := admin.Problem{Code: problem.SettingsDiffer, Detail: s.key + " differs between " + strings.Join(groups, " and ")}
+		p := api.Problem{Code: problem.SettingsDiffer, Detail: s.key + " differs between " + strings.Join(groups, " and ")}
 		if localconfig.HasCredentials(s.key) {
 			p.Code, p.Detail = problem.TokensDiffer, "the content of "+p.Detail
 		}
 		problems = append(problems, p)
 	}
-	slices.SortFunc(problems, func(a, b admin.Problem) int { return strings.Compare(a.Detail, b.Detail) })
+	slices.SortFunc(problems, func(a, b api.Problem) int { return strings.Compare(a.Detail, b.Detail) })
 	return problems
 }
 
 // saturationProblems returns a problem for each saturated pool of each reachable replica.
-func saturationProblems(a *analysis) (problems []admin.Problem) {
+func saturationProblems(a *analysis) (problems []api.Problem) {
 	for _, m := range a.Members {
 		if !m.Reachable {
 			continue
 		}
 		for _, p := range m.Report.Saturated {
-			problems = append(problems, admin.Problem{
+			problems = append(problems, api.Problem{
 				Code:    problem.PoolSaturated,
 				Replica: m.Name,
 				Detail:  fmt.Sprintf("connection pool for worker %s is saturated (upstream.pool.max_connections is %d)", p.Route, p.Limit),
@@ -87,35 +87,35 @@ func saturationProblems(a *analysis) (problems []admin.Problem) {
 // membershipProblems returns the problems of the Raft cluster, and one for each replica of another
 // cluster that appears in gossip. A removed replica reports only its removal, because its view of
 // the others is no longer meaningful.
-func membershipProblems(a *analysis) (problems []admin.Problem) {
+func membershipProblems(a *analysis) (problems []api.Problem) {
 	if a.Removed {
-		return []admin.Problem{{Code: problem.Removed, Replica: a.Self.Name, Detail: "was removed from the cluster"}}
+		return []api.Problem{{Code: problem.Removed, Replica: a.Self.Name, Detail: "was removed from the cluster"}}
 	}
 	for _, p := range a.RaftProblems {
-		isUnready := func(r admin.Replica) bool { return r.Name == p.Replica && r.Reachable && !r.Ready }
+		isUnready := func(r api.Replica) bool { return r.Name == p.Replica && r.Reachable && !r.Ready }
 		if p.Code == problem.Lagging && slices.ContainsFunc(a.status.Replicas, isUnready) {
 			p.Detail += ", not ready"
 		}
-		problems = append(problems, admin.Problem{Code: p.Code, Replica: p.Replica, Detail: p.Detail, Since: p.Since})
+		problems = append(problems, api.Problem{Code: p.Code, Replica: p.Replica, Detail: p.Detail, Since: p.Since})
 	}
 	mine := a.Raft.ClusterID
 	for _, h := range a.Hints {
 		if mine != "" && h.ClusterID != "" && h.ClusterID != mine {
-			problems = append(problems, admin.Problem{Code: problem.OtherCluster, Replica: h.Name, Detail: "belongs to another cluster, " + textfmt.ShortID(h.ClusterID)})
+			problems = append(problems, api.Problem{Code: problem.OtherCluster, Replica: h.Name, Detail: "belongs to another cluster, " + textfmt.ShortID(h.ClusterID)})
 		}
 	}
 	return problems
 }
 
 // driftProblems returns a problem for each shared key that differs in the file of any reachable replica.
-func driftProblems(a *analysis) (problems []admin.Problem) {
+func driftProblems(a *analysis) (problems []api.Problem) {
 	for _, m := range a.Members {
 		if !m.Reachable {
 			continue
 		}
 		keys := m.Report.Shared
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			problems = append(problems, admin.Problem{Code: problem.ConfigDiffers, Replica: m.Name, Detail: key + ": " + keys[key], Since: m.Report.StartedAt})
+			problems = append(problems, api.Problem{Code: problem.ConfigDiffers, Replica: m.Name, Detail: key + ": " + keys[key], Since: m.Report.StartedAt})
 		}
 	}
 	return problems

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
@@ -16,7 +16,7 @@ import (
 
 // missingTCPWorkerProblems reports the TCP listeners whose balancer has no TCP worker. It omits the applications
 // that are reported as unavailable, or that are out of service on purpose.
-func missingTCPWorkerProblems(a *analysis) (list []admin.Problem) {
+func missingTCPWorkerProblems(a *analysis) (list []api.Problem) {
 	if a.State.ClusterID() == "" {
 		return nil
 	}
@@ -28,9 +28,9 @@ func missingTCPWorkerProblems(a *analysis) (list []admin.Problem) {
 		if workers[balancer] != nil || isReported || isHeldOnAllWorkers(a.State, path, nil) {
 			continue
 		}
-		p := admin.Problem{Code: problem.TCPWorkersMissing, Context: path, Summary: "the balancer " + balancer + " has no TCP worker"}
+		p := api.Problem{Code: problem.TCPWorkersMissing, Context: path, Summary: "the balancer " + balancer + " has no TCP worker"}
 		p.Detail = p.Summary + ", so connections to " + textfmt.Some(listeners[balancer], 3) + " are reset"
-		if slices.ContainsFunc(a.status.Workers.Affected, func(f admin.FailingApplication) bool { return f.Context == path }) {
+		if slices.ContainsFunc(a.status.Workers.Affected, func(f api.FailingApplication) bool { return f.Context == path }) {
 			p.Cause = problem.CauseInDemand
 		}
 		list = append(list, p)
@@ -39,8 +39,8 @@ func missingTCPWorkerProblems(a *analysis) (list []admin.Problem) {
 }
 
 // missingTCPListenerProblems reports the TCP workers to which no replica forwards. It needs the reports of all.
-func missingTCPListenerProblems(a *analysis) (list []admin.Problem) {
-	if slices.ContainsFunc(a.status.Replicas, func(r admin.Replica) bool { return !r.Reachable }) {
+func missingTCPListenerProblems(a *analysis) (list []api.Problem) {
+	if slices.ContainsFunc(a.status.Replicas, func(r api.Replica) bool { return !r.Reachable }) {
 		return nil
 	}
 	workers := tcpWorkersByBalancer(a.State)
@@ -48,7 +48,7 @@ func missingTCPListenerProblems(a *analysis) (list []admin.Problem) {
 	for _, balancer := range slices.Sorted(maps.Keys(workers)) {
 		if listeners[balancer] == nil {
 			summary := "no listener forwards TCP to the balancer " + balancer
-			list = append(list, admin.Problem{Code: problem.TCPListenerMissing, Context: string(fsm.TCPPath(balancer)),
+			list = append(list, api.Problem{Code: problem.TCPListenerMissing, Context: string(fsm.TCPPath(balancer)),
 				Summary: summary, Detail: summary + ", so no connection reaches " + textfmt.Some(workers[balancer], 3)})
 		}
 	}
@@ -70,7 +70,7 @@ func tcpWorkersByBalancer(s *fsm.State) map[string][]string {
 }
 
 // tcpListenersByBalancer returns the addresses of the TCP listeners of the reachable replicas.
-func tcpListenersByBalancer(replicas []admin.Replica) map[string][]string {
+func tcpListenersByBalancer(replicas []api.Replica) map[string][]string {
 	addresses := map[string][]string{}
 	for _, r := range replicas {
 		for i, shown := range r.TrafficAddresses() {

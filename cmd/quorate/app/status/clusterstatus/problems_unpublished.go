@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/raftnode"
@@ -16,12 +16,12 @@ import (
 // application has no other users. Otherwise the operator may intend it, and it is a notice.
 
 // unpublishedProblems reports the applications whose clients all get 404.
-func unpublishedProblems(a *analysis) (list []admin.Problem) {
+func unpublishedProblems(a *analysis) (list []api.Problem) {
 	for _, x := range unpublishedIn(a.Members) {
 		id := appid.Parse(x.Application)
-		isSame := func(p admin.Problem) bool { return p.Host == id.Host && p.Context == string(id.Path) }
+		isSame := func(p api.Problem) bool { return p.Host == id.Host && p.Context == string(id.Path) }
 		if len(list) < maxHostProblems && isUnused(a.Members, x.Application) && !slices.ContainsFunc(list, isSame) {
-			list = append(list, admin.Problem{Code: problem.ApplicationUnpublished, Host: id.Host, Alias: x.Host, Context: string(id.Path),
+			list = append(list, api.Problem{Code: problem.ApplicationUnpublished, Host: id.Host, Alias: x.Host, Context: string(id.Path),
 				Summary: "the clients of " + x.Host + string(id.Path) + " receive 404", Detail: describeUnpublished(x)})
 		}
 	}

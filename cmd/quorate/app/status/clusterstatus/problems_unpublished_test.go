@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -38,7 +38,7 @@ func TestUnpublishedApplicationIsAProblemOnlyWithoutOtherUsers(t *testing.T) {
 	} {
 		in := problemCase{"", shop, askInVain(c.host, c.unusedOn...)}.input(t)
 		status := Build(in)
-		isProblem := slices.ContainsFunc(status.Problems, func(p admin.Problem) bool { return p.Code == problem.ApplicationUnpublished })
+		isProblem := slices.ContainsFunc(status.Problems, func(p api.Problem) bool { return p.Code == problem.ApplicationUnpublished })
 		isNotice := slices.ContainsFunc(status.Notices, func(text string) bool { return strings.Contains(text, "w1 lists others. List it.") })
 		if isProblem != c.isProblem || isNotice != c.isNotice {
 			t.Errorf("%s: got the problems %v and the notices %q", name, status.Problems, status.Notices)

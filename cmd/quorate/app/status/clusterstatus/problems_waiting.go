@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/problem"
@@ -13,7 +13,7 @@ import (
 )
 
 // sumWaiting returns the requests that wait for a worker on the reachable replicas, sorted by application.
-func sumWaiting(members []raftnode.Member) (list []admin.WaitingRequests) {
+func sumWaiting(members []raftnode.Member) (list []api.WaitingRequests) {
 	sums := map[appid.ID]int{}
 	for _, m := range members {
 		if !m.Reachable {
@@ -24,14 +24,14 @@ func sumWaiting(members []raftnode.Member) (list []admin.WaitingRequests) {
 		}
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(sums), appid.ID.Compare) {
-		list = append(list, admin.WaitingRequests{Host: id.Host, Context: string(id.Path), Requests: sums[id]})
+		list = append(list, api.WaitingRequests{Host: id.Host, Context: string(id.Path), Requests: sums[id]})
 	}
 	return list
 }
 
 // waitingProblems reports the applications for which requests wait, if nothing else shows that: those that are
 // undeployed, and those whose workers this replica has not identified since its own downtime.
-func waitingProblems(a *analysis) (list []admin.Problem) {
+func waitingProblems(a *analysis) (list []api.Problem) {
 	if len(a.status.Waiting) == 0 {
 		return nil
 	}
@@ -45,7 +45,7 @@ func waitingProblems(a *analysis) (list []admin.Problem) {
 		if unproven[id] {
 			cause = "none of its workers has shown who it is yet"
 		}
-		list = append(list, admin.Problem{Code: problem.RequestsWaiting, Host: w.Host, Context: w.Context,
+		list = append(list, api.Problem{Code: problem.RequestsWaiting, Host: w.Host, Context: w.Context,
 			Summary: "the clients of " + id.String() + " wait for a worker",
 			Detail:  textfmt.Plural(w.Requests, "request waits", "requests wait") + " for " + id.String() + ", because " + cause})
 	}

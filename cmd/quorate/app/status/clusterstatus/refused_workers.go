@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/raftnode"
@@ -15,9 +15,9 @@ import (
 const MaxRefused = 10
 
 // refusalProblems returns a problem for each worker that any replica has rejected.
-func refusalProblems(a *analysis) (problems []admin.Problem) {
+func refusalProblems(a *analysis) (problems []api.Problem) {
 	for _, r := range refusedWorkers(a.State, a.Members, a.Now) {
-		problems = append(problems, admin.Problem{Code: problem.WorkerRefused, Since: r.Since,
+		problems = append(problems, api.Problem{Code: problem.WorkerRefused, Since: r.Since,
 			Detail: "worker " + cmp.Or(r.Worker, "without a name") + " from " + r.Source + " refused: " + r.Why})
 	}
 	return problems
@@ -25,7 +25,7 @@ func refusalProblems(a *analysis) (problems []admin.Problem) {
 
 // refusedWorkers lists the workers that a reachable replica has rejected, and that have not registered
 // since. Workers usually send the same messages to all replicas, so duplicates are removed.
-func refusedWorkers(s *fsm.State, members []raftnode.Member, now time.Time) (list []admin.RefusedWorker) {
+func refusedWorkers(s *fsm.State, members []raftnode.Member, now time.Time) (list []api.RefusedWorker) {
 	var all []raftnode.Refused
 	for _, m := range members {
 		for _, r := range m.Report.Refused {
@@ -41,7 +41,7 @@ func refusedWorkers(s *fsm.State, members []raftnode.Member, now time.Time) (lis
 	for _, r := range all {
 		if who := (worker{r.Worker, r.Source}); !named[who] && len(named) < MaxRefused {
 			named[who] = true
-			list = append(list, admin.RefusedWorker{Worker: r.Worker, Source: r.Source, Why: r.Why, Since: now.Add(-time.Duration(r.Age) * time.Millisecond).UTC()})
+			list = append(list, api.RefusedWorker{Worker: r.Worker, Source: r.Source, Why: r.Why, Since: now.Add(-time.Duration(r.Age) * time.Millisecond).UTC()})
 		}
 	}
 	return list

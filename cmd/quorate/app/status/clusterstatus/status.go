@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
 	"github.com/quorate/quorate/internal/overload"
@@ -15,13 +16,13 @@ import (
 )
 
 // Build returns the status of the cluster. It does no I/O, reads no clock and does not modify the input.
-func Build(in *Input) admin.Status {
+func Build(in *Input) api.Status {
 	status, _ := BuildAndRemember(in)
 	return status
 }
 
 // BuildAndRemember is like Build, but also returns the Input.Previous for the next status.
-func BuildAndRemember(in *Input) (admin.Status, Memory) {
+func BuildAndRemember(in *Input) (api.Status, Memory) {
 	a := analyze(in)
 	out := a.status
 	out.Problems = a.detect(detectors)
@@ -34,10 +35,10 @@ func BuildAndRemember(in *Input) (admin.Status, Memory) {
 // analyze computes the parts of the status that do not depend on the problems.
 func analyze(in *Input) *analysis {
 	t := in.Traffic
-	out := &admin.Status{
+	out := &api.Status{
 		Cluster:      describeCluster(in),
 		Replica:      describeSelf(in),
-		Replicas:     []admin.Replica{},
+		Replicas:     []api.Replica{},
 		Notices:      slices.Concat(upgradeNotices(in.State, in.Members), unpublishedNotices(in.Members)),
 		LastChange:   in.LastChange,
 		FloatingIPs:  describeFloatingIPs(in.State, in.FloatingIPs),
@@ -47,7 +48,7 @@ func analyze(in *Input) *analysis {
 		Rolls:        in.Rolls,
 		Waiting:      sumWaiting(in.Members),
 		Concurrency:  SumQueues(in.Queues, in.Members),
-		Traffic: admin.Traffic{
+		Traffic: api.Traffic{
 			Requests:          t.Requests,
 			InFlight:          t.InFlight,
 			ClientConnections: t.ClientConnections,
@@ -89,22 +90,22 @@ func (a *analysis) addAvailability() {
 	sums.Unavailable = a.served.describe(a.unserved[:min(len(a.unserved), maxUnavailable)])
 }
 
-func describeCluster(in *Input) admin.Cluster {
+func describeCluster(in *Input) api.Cluster {
 	k := &in.Raft
-	out := admin.Cluster{ID: k.ClusterID, Leader: k.LeaderName, Term: k.Term, Voters: k.Voters, WantedVoters: k.Wanted, Schema: in.State.Schema()}
+	out := api.Cluster{ID: k.ClusterID, Leader: k.LeaderName, Term: k.Term, Voters: k.Voters, WantedVoters: k.Wanted, Schema: in.State.Schema()}
 	if !k.LeaderSince.IsZero() {
 		out.LeaderSince = new(k.LeaderSince.UTC())
 	}
 	if w := k.Waiting; w != nil {
-		out.Forming = &admin.Forming{Found: w.Have, Expected: w.Want, Why: w.Why, Silent: []admin.SilentSeed{}}
+		out.Forming = &api.Forming{Found: w.Have, Expected: w.Want, Why: w.Why, Silent: []api.SilentSeed{}}
 		for _, x := range in.SilentSeeds {
-			out.Forming.Silent = append(out.Forming.Silent, admin.SilentSeed{Address: x.Addr, Why: x.Why})
+			out.Forming.Silent = append(out.Forming.Silent, api.SilentSeed{Address: x.Addr, Why: x.Why})
 		}
 	}
 	return out
 }
 
-func describeSelf(in *Input) admin.Self {
+func describeSelf(in *Input) api.Self {
 	self, k := in.Self, &in.Raft
 	self.Role, self.Voter = k.Role, k.Voter
 	self.AppliedIndex, self.CommitIndex = k.AppliedIndex, k.CommitIndex
@@ -115,22 +116,22 @@ func describeSelf(in *Input) admin.Self {
 
 // sumWorkers adds the workers to the totals and to the list of unhealthy workers in the status
 // summary.
-func sumWorkers(workers []workerStatus, sums *admin.WorkerSums) {
+func sumWorkers(workers []workerStatus, sums *api.WorkerSums) {
 	for _, at := range workers {
 		if slices.Contains(unhealthyStatuses, at.status) {
-			sums.Trouble = append(sums.Trouble, admin.WorkerTrouble{Route: string(at.node.Route), Status: at.status, Why: at.why, Awaited: at.isAwaited})
+			sums.Trouble = append(sums.Trouble, api.WorkerTrouble{Route: string(at.node.Route), Status: at.status, Why: at.why, Awaited: at.isAwaited})
 		}
 		sums.Total++
 		if at.isUsable() {
 			sums.Usable++
 		}
 	}
-	slices.SortFunc(sums.Trouble, func(a, b admin.WorkerTrouble) int { return textfmt.Natural(a.Route, b.Route) })
+	slices.SortFunc(sums.Trouble, func(a, b api.WorkerTrouble) int { return textfmt.Natural(a.Route, b.Route) })
 }
 
 // countUnwritableVoters returns the number of reachable voters that cannot write to disk, and
 // therefore do not contribute to a quorum.
-func countUnwritableVoters(s *admin.Status) (voters int) {
+func countUnwritableVoters(s *api.Status) (voters int) {
 	for _, r := range s.Replicas {
 		if r.Voter && r.Reachable && isUnwritable(s, r) {
 			voters++
@@ -139,8 +140,8 @@ func countUnwritableVoters(s *admin.Status) (voters int) {
 	return voters
 }
 
-func isUnwritable(s *admin.Status, r admin.Replica) bool {
-	return slices.ContainsFunc(s.Problems, func(p admin.Problem) bool {
+func isUnwritable(s *api.Status, r api.Replica) bool {
+	return slices.ContainsFunc(s.Problems, func(p api.Problem) bool {
 		isDisk := p.Code == problem.DiskFull || p.Code == problem.DiskFails || p.Code == problem.DiskSlow
 		return p.Replica == r.Name && isDisk
 	})
@@ -150,15 +151,15 @@ func isUnwritable(s *admin.Status, r admin.Replica) bool {
 var unhealthyStatuses = []string{route.StatusSlow, route.StatusSuspect, statusUnreachable}
 
 // addVerdicts sets the fields that summarize the problems.
-func addVerdicts(s *admin.Status, hasLeader bool) {
-	degrades := func(p admin.Problem) bool { return problem.For(p.Code, p.Cause).Degrades() }
+func addVerdicts(s *api.Status, hasLeader bool) {
+	degrades := func(p api.Problem) bool { return problem.For(p.Code, p.Cause).Degrades() }
 	s.Cluster.Healthy = hasLeader && !slices.ContainsFunc(s.Problems, degrades)
 	s.Cluster.Sound = hasLeader && !statusline.HasClusterProblem(s)
 	s.Clients = statusline.Clients(s)
 }
 
-func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
-	r := admin.Replica{
+func memberOf(m raftnode.Member, self api.Self) api.Replica {
+	r := api.Replica{
 		ID:           m.ID,
 		Name:         m.Name,
 		Role:         m.Role,
@@ -169,7 +170,7 @@ func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 		AppliedIndex: m.Report.AppliedIndex,
 		StateHash:    m.Report.StateHash,
 		Version:      m.Report.Version,
-		Addresses:    admin.Addresses(m.Report.Addresses),
+		Addresses:    api.Addresses(m.Report.Addresses),
 
 		UnreachableWorkers: len(m.Report.Unreachable),
 

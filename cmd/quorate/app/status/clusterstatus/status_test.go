@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/overload"
@@ -16,10 +16,10 @@ import (
 // A voter that cannot write does not count towards quorum. An unreachable voter is not subtracted
 // twice.
 func TestUnwritableVotersAreCounted(t *testing.T) {
-	s := admin.Status{
-		Replicas: []admin.Replica{{Name: "lb1", Voter: true, Reachable: true}, {Name: "lb2", Voter: true, Reachable: true},
+	s := api.Status{
+		Replicas: []api.Replica{{Name: "lb1", Voter: true, Reachable: true}, {Name: "lb2", Voter: true, Reachable: true},
 			{Name: "lb3", Voter: true}, {Name: "lb4", Reachable: true}},
-		Problems: []admin.Problem{{Code: "disk_full", Replica: "lb1"}, {Code: "disk_slow", Replica: "lb1"}, {Code: "config_differs", Replica: "lb2"},
+		Problems: []api.Problem{{Code: "disk_full", Replica: "lb1"}, {Code: "disk_slow", Replica: "lb1"}, {Code: "config_differs", Replica: "lb2"},
 			{Code: "disk_fails", Replica: "lb3"}, {Code: "disk_full", Replica: "lb4"}},
 	}
 	if got := countUnwritableVoters(&s); got != 1 {
@@ -62,10 +62,10 @@ func wantEqual[T any](t *testing.T, what string, got, want T) {
 func TestClusterIsHealthyOnlyWithAnIDAndALeader(t *testing.T) {
 	in := inputOf(shop.state(t))
 	in.Raft = raftnode.Status{ClusterID: "ours"}
-	wantEqual(t, "without a leader", Build(in).Cluster, admin.Cluster{ID: "ours", Schema: fsm.SchemaVersion})
+	wantEqual(t, "without a leader", Build(in).Cluster, api.Cluster{ID: "ours", Schema: fsm.SchemaVersion})
 
 	in.Raft = raftnode.Status{Leader: "1", LeaderName: "lb1", LeaderSince: testTime, Term: 4, Voters: 3, Wanted: 5, Tolerance: 1}
-	want := admin.Cluster{Leader: "lb1", LeaderSince: &testTime, Term: 4, Voters: 3, WantedVoters: 5, FailureTolerance: 1, Schema: fsm.SchemaVersion}
+	want := api.Cluster{Leader: "lb1", LeaderSince: &testTime, Term: 4, Voters: 3, WantedVoters: 5, FailureTolerance: 1, Schema: fsm.SchemaVersion}
 	wantEqual(t, "without an ID", Build(in).Cluster, want)
 
 	in.Raft.ClusterID = "ours"
@@ -78,7 +78,7 @@ func TestFormingClusterListsItsSilentSeeds(t *testing.T) {
 	in.Raft = raftnode.Status{Waiting: &raftnode.Waiting{Have: 1, Want: 3, Why: "too few"}}
 	in.SilentSeeds = []gossip.SilentSeed{{Addr: "lb2:7301", Why: "timeout"}}
 	wantEqual(t, "progress", Build(in).Cluster.Forming,
-		&admin.Forming{Found: 1, Expected: 3, Why: "too few", Silent: []admin.SilentSeed{{Address: "lb2:7301", Why: "timeout"}}})
+		&api.Forming{Found: 1, Expected: 3, Why: "too few", Silent: []api.SilentSeed{{Address: "lb2:7301", Why: "timeout"}}})
 }
 
 func TestReplicaDescribesItselfFromRaftAndOthersFromTheirReports(t *testing.T) {
@@ -89,11 +89,11 @@ func TestReplicaDescribesItselfFromRaftAndOthersFromTheirReports(t *testing.T) {
 		{Name: "lb2", Address: "lb2:7300", LastContact: -1, Report: raftnode.Report{Ready: true, AppliedIndex: 1}},
 	}
 	s, hash := Build(in), in.State.Hash().String()
-	wantEqual(t, "this replica", s.Replica, admin.Self{ID: "lb1", Name: "lb1", Role: "leader", Voter: true, Ready: true,
+	wantEqual(t, "this replica", s.Replica, api.Self{ID: "lb1", Name: "lb1", Role: "leader", Voter: true, Ready: true,
 		FirstIndex: 1, AppliedIndex: 2, CommitIndex: 3, LastIndex: 4, StateHash: hash})
-	wantEqual(t, "the members", s.Replicas, []admin.Replica{
+	wantEqual(t, "the members", s.Replicas, []api.Replica{
 		{Name: "lb1", Ready: true, AppliedIndex: 2, StateHash: hash},
-		{Name: "lb2", LastContact: -1, AppliedIndex: 1, Addresses: admin.Addresses{Cluster: "lb2:7300"}},
+		{Name: "lb2", LastContact: -1, AppliedIndex: 1, Addresses: api.Addresses{Cluster: "lb2:7300"}},
 	})
 }
 

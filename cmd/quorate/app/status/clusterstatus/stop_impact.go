@@ -3,7 +3,7 @@ package clusterstatus
 import (
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -20,8 +20,8 @@ const (
 )
 
 // StoppingOf returns the impact of stopping the running replica r now.
-func StoppingOf(s *admin.Status, r *admin.Replica) Stopping {
-	othersReady := slices.ContainsFunc(s.Replicas, func(o admin.Replica) bool {
+func StoppingOf(s *api.Status, r *api.Replica) Stopping {
+	othersReady := slices.ContainsFunc(s.Replicas, func(o api.Replica) bool {
 		return o.ID != r.ID && o.Ready && len(o.Addresses.Traffic) > 0
 	})
 	switch {
@@ -33,7 +33,7 @@ func StoppingOf(s *admin.Status, r *admin.Replica) Stopping {
 		return NoOtherReady
 	case r.Voter && s.Cluster.FailureTolerance == 0:
 		return NoQuorum
-	case slices.ContainsFunc(s.Workers.Trouble, func(w admin.WorkerTrouble) bool { return w.Status == route.StatusSuspect }):
+	case slices.ContainsFunc(s.Workers.Trouble, func(w api.WorkerTrouble) bool { return w.Status == route.StatusSuspect }):
 		return FewerWorkers
 	}
 	return Harmless

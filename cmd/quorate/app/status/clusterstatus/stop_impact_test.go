@@ -3,11 +3,11 @@ package clusterstatus
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 func TestImpactOfStoppingAReplica(t *testing.T) {
-	type status = admin.Status
+	type status = api.Status
 	for name, c := range map[string]struct {
 		change    func(*status)
 		want      Stopping
@@ -21,11 +21,11 @@ func TestImpactOfStoppingAReplica(t *testing.T) {
 		"it is a witness":        {func(s *status) { s.Replicas[0].Addresses.Traffic, s.Replicas[1].Ready = nil, false }, Harmless, false},
 		"its vote is needed":     {func(s *status) { s.Cluster.FailureTolerance = 0 }, NoQuorum, true},
 		"it has no vote":         {func(s *status) { s.Cluster.FailureTolerance, s.Replicas[0].Voter = 0, false }, Harmless, false},
-		"a suspect worker":       {func(s *status) { s.Workers.Trouble = []admin.WorkerTrouble{{Status: "suspect"}} }, FewerWorkers, false},
+		"a suspect worker":       {func(s *status) { s.Workers.Trouble = []api.WorkerTrouble{{Status: "suspect"}} }, FewerWorkers, false},
 	} {
-		s := &status{Cluster: admin.Cluster{Leader: "lb1", FailureTolerance: 1}}
+		s := &status{Cluster: api.Cluster{Leader: "lb1", FailureTolerance: 1}}
 		for _, id := range []string{"lb1", "lb2"} {
-			s.Replicas = append(s.Replicas, admin.Replica{ID: id, Voter: true, Ready: true, Addresses: admin.Addresses{Traffic: []string{":80"}}})
+			s.Replicas = append(s.Replicas, api.Replica{ID: id, Voter: true, Ready: true, Addresses: api.Addresses{Traffic: []string{":80"}}})
 		}
 		c.change(s)
 		got := StoppingOf(s, &s.Replicas[0])

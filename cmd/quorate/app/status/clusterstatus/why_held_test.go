@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
@@ -36,7 +36,7 @@ func TestWhyOfHeldWorkersAndContexts(t *testing.T) {
 			t.Fatal(err)
 		}
 		members := []raftnode.Member{{Name: "lb1", Self: true}}
-		why := history.Explain(proxy.TableOf(state), 1, now, admin.WhyRequest{Path: "/shop/"}, p.Settings(), func(x *route.Candidate) {
+		why := history.Explain(proxy.TableOf(state), 1, now, api.WhyRequest{Path: "/shop/"}, p.Settings(), func(x *route.Candidate) {
 			x.Status, x.Why = View{Now: now, Table: proxy.TableOf(state), Members: members}.mergeStatus(state.Node("w1"), map[string]bool{"lb1": true}, x.Status, x.Reason)
 		})
 		if got := why.Steps[len(why.Steps)-2]; got.Detail != "w1 held: "+c.want || got.Status != route.StatusHeld || got.Why != c.want {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -27,7 +27,7 @@ func loseWorkers(in *Input, member int, workers ...fsm.JVMRoute) {
 
 func makeWitness(m *raftnode.Member) { m.Report.Name, m.Report.Addresses.Traffic = m.Name, nil }
 
-func firstWorker(in *Input) admin.Worker {
+func firstWorker(in *Input) api.Worker {
 	list, _ := in.Workers(raftnode.Applied{State: in.State}, nil)
 	return list.Workers[0]
 }
@@ -76,7 +76,7 @@ func TestSilentWitnessDoesNotDelayADrain(t *testing.T) {
 	members[0].Report.Draining = []raftnode.Draining{{Route: "w1", Idle: time.Hour.Milliseconds()}}
 	makeWitness(&members[1])
 	members[1].Reachable, members[1].LastContact = false, 4*time.Second
-	d := admin.Drain{Route: "w1"}
+	d := api.Drain{Route: "w1"}
 	AddDraining(&d, []fsm.JVMRoute{"w1"}, members, 0, time.Hour)
 	if !d.Over(time.Minute) || len(d.Unconfirmed) > 0 {
 		t.Errorf("%+v", d)

@@ -2,6 +2,7 @@ package clusterstatus
 
 import (
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -13,7 +14,7 @@ import (
 // ContextCache holds the context lists from the last call of View.Workers. Caching pays off
 // because there can be thousands of contexts, open pages poll every second, and deployments are
 // rare.
-type ContextCache map[contextCacheKey][]admin.Context
+type ContextCache map[contextCacheKey][]api.Context
 
 // contextCacheKey identifies the inputs of a worker's context list. States are immutable, so any
 // change yields a different pointer to the first virtual host.
@@ -25,9 +26,9 @@ type contextCacheKey struct {
 
 // contextsOf returns the contexts of a worker, from the cache if possible. It also stores them in
 // the "next" cache, which replaces this one.
-func (c ContextCache) contextsOf(s *fsm.State, n *fsm.Node, next ContextCache) []admin.Context {
+func (c ContextCache) contextsOf(s *fsm.State, n *fsm.Node, next ContextCache) []api.Context {
 	if len(n.VHosts) == 0 {
-		return []admin.Context{}
+		return []api.Context{}
 	}
 	key := contextCacheKey{&n.VHosts[0], n.Hold.Mode, s.Settings()}
 	list, known := c[key]
@@ -40,9 +41,9 @@ func (c ContextCache) contextsOf(s *fsm.State, n *fsm.Node, next ContextCache) [
 
 // Workers returns the workers of a state for GET /api/v1/workers. It takes the cache from the previous
 // call, which can be nil, and returns the one for the next.
-func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, ContextCache) {
+func (w View) Workers(a raftnode.Applied, last ContextCache) (api.Workers, ContextCache) {
 	table, now := w.Table, w.Now
-	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(a.State, w.Members, now), Applications: stateview.ApplicationsOf(a.State),
+	out := api.Workers{Index: a.Index, Workers: []api.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(a.State, w.Members, now), Applications: stateview.ApplicationsOf(a.State),
 		AnyHost: a.State.Settings().UseAlias == "false"}
 	out.AwayWeights = stateview.AwayWeightsOf(a.State)
 	out.Outages = stateview.OutagesOf(a.State)
@@ -100,7 +101,7 @@ func (w View) isProvisional(r fsm.JVMRoute) bool {
 }
 
 // awayIntents lists the drains and holds of workers that are not currently registered.
-func awayIntents(s *fsm.State) (list []admin.Away) {
+func awayIntents(s *fsm.State) (list []api.Away) {
 	zoneMap := zones.NewMap(s.Settings().Zones)
 	for _, i := range workerIntents(s) {
 		i.Zone = zoneMap.OfWorker(s.PlacementOf(fsm.JVMRoute(i.Route)))
@@ -117,14 +118,14 @@ func awayIntents(s *fsm.State) (list []admin.Away) {
 }
 
 // workerIntents lists the drains and holds of individual workers and their contexts.
-func workerIntents(s *fsm.State) (list []admin.Intent) {
+func workerIntents(s *fsm.State) (list []api.Intent) {
 	for _, i := range s.EffectiveIntents() {
 		if h := stateview.HoldOf(i.Hold); h != nil {
-			list = append(list, admin.Intent{Route: string(i.Route), Hold: *h})
+			list = append(list, api.Intent{Route: string(i.Route), Hold: *h})
 		}
 		for _, c := range i.Contexts {
 			if h := stateview.HoldOf(c.Hold); h != nil {
-				intent := admin.Intent{Route: string(i.Route), Context: string(c.Path), Hold: *h}
+				intent := api.Intent{Route: string(i.Route), Context: string(c.Path), Hold: *h}
 				if n := s.Node(i.Route); n != nil && len(appid.DeploymentsOf(n, c.Path)) > 1 {
 					intent.Alias = c.Alias // a release without it would cover the worker's other sites
 				}

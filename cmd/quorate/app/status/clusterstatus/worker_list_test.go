@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 )
 
 // drainOfOps is the drain that scenario.operator creates.
-var drainOfOps = admin.Hold{Mode: "drain", By: "ops", Since: time.UnixMilli(3000).UTC()}
+var drainOfOps = api.Hold{Mode: "drain", By: "ops", Since: time.UnixMilli(3000).UTC()}
 
 func TestDrainOfAnAbsentWorkerKeepsItsDomainAndZone(t *testing.T) {
 	s := zonedShop.workerIn("b", "w3", "a.example", "/shop")
@@ -19,7 +19,7 @@ func TestDrainOfAnAbsentWorkerKeepsItsDomainAndZone(t *testing.T) {
 	for name, op := range map[string]fsm.Op{"expired": fsm.OpExpire, "shut down": fsm.OpRemove} {
 		in := inputOf(s.then(fsm.Command{Op: op, Route: "w3", Whole: op == fsm.OpRemove}).state(t))
 		list, _ := in.Workers(raftnode.Applied{State: in.State}, nil)
-		wantEqual(t, name, list.Away, []admin.Away{{Route: "w3", Hold: drainOfOps, Domain: "rack", Zone: "b"}})
+		wantEqual(t, name, list.Away, []api.Away{{Route: "w3", Hold: drainOfOps, Domain: "rack", Zone: "b"}})
 		wantEqual(t, name+": workers", len(list.Workers), 2)
 	}
 }
@@ -29,7 +29,7 @@ func TestDrainHasAnAliasOnlyIfItsWorkerHasSeveralSites(t *testing.T) {
 	for _, worker := range []fsm.JVMRoute{"w1", "w2"} {
 		s = s.then(fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, By: "ops", Route: worker, Context: "/shop", Alias: "a.example"})
 	}
-	wantEqual(t, "drains", Build(inputOf(s.state(t))).Workers.Holds, []admin.Intent{
+	wantEqual(t, "drains", Build(inputOf(s.state(t))).Workers.Holds, []api.Intent{
 		{Route: "w1", Context: "/shop", Alias: "a.example", Hold: drainOfOps},
 		{Route: "w2", Context: "/shop", Hold: drainOfOps},
 	})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/connectivity"
 	"github.com/quorate/quorate/proxy"
@@ -108,7 +108,7 @@ func BenchmarkWorkers(b *testing.B) {
 	}
 	members := []raftnode.Member{{Name: "lb1", Self: true}, {Name: "lb2", Reachable: true}, {Name: "lb3", Reachable: true}}
 	view := View{Now: time.Now(), Table: proxy.TableOf(state), Members: members}
-	var list admin.Workers
+	var list api.Workers
 	var cache ContextCache
 	b.ReportAllocs()
 	for b.Loop() {

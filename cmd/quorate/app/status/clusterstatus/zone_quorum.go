@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/connectivity"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -14,7 +14,7 @@ import (
 
 // addZoneReplicas adds the replicas to s.Zones, and what the loss of each zone would mean for the
 // quorum. The problems of s must be complete.
-func addZoneReplicas(s *admin.Status, picture connectivity.Picture) {
+func addZoneReplicas(s *api.Status, picture connectivity.Picture) {
 	z := s.Zones
 	if z == nil || len(s.Replicas) == 0 {
 		return
@@ -32,8 +32,8 @@ func addZoneReplicas(s *admin.Status, picture connectivity.Picture) {
 	z.Summary = summarizeZones(s, picture)
 }
 
-func countReplicas(replicas []admin.Replica, zone string) *admin.ZoneReplicas {
-	counts := &admin.ZoneReplicas{}
+func countReplicas(replicas []api.Replica, zone string) *api.ZoneReplicas {
+	counts := &api.ZoneReplicas{}
 	for _, r := range replicas {
 		if r.Zone != zone {
 			continue
@@ -54,18 +54,18 @@ func countReplicas(replicas []admin.Replica, zone string) *admin.ZoneReplicas {
 
 // quorumWithout predicts the effect of a zone's loss. A voter without a zone must run somewhere, so
 // the quorum counts as kept only if it would also survive the loss of those voters.
-func quorumWithout(s *admin.Status, picture connectivity.Picture, zone string) string {
+func quorumWithout(s *api.Status, picture connectivity.Picture, zone string) string {
 	switch {
 	case !survivesLoss(s, picture, zone):
-		return admin.QuorumLost
+		return api.QuorumLost
 	case !survivesLoss(s, picture, zone, ""):
-		return admin.QuorumUnknown
+		return api.QuorumUnknown
 	}
-	return admin.QuorumKept
+	return api.QuorumKept
 }
 
 // survivesLoss reports whether a leader could be elected without the replicas of the given zones.
-func survivesLoss(s *admin.Status, picture connectivity.Picture, zones ...string) bool {
+func survivesLoss(s *api.Status, picture connectivity.Picture, zones ...string) bool {
 	var failed []string
 	for _, r := range s.Replicas {
 		if slices.Contains(zones, r.Zone) || isUnwritable(s, r) {
@@ -75,7 +75,7 @@ func survivesLoss(s *admin.Status, picture connectivity.Picture, zones ...string
 	return picture.SurvivesLossOf(failed)
 }
 
-func summarizeZones(s *admin.Status, picture connectivity.Picture) string {
+func summarizeZones(s *api.Status, picture connectivity.Picture) string {
 	if !survivesLoss(s, picture) {
 		return "The reachable voters are not a quorum."
 	}
@@ -85,10 +85,10 @@ func summarizeZones(s *admin.Status, picture connectivity.Picture) string {
 		byOutcome[outcome] = append(byOutcome[outcome], row.Name)
 	}
 	var sentences []string
-	if lost := byOutcome[admin.QuorumLost]; len(lost) > 0 {
+	if lost := byOutcome[api.QuorumLost]; len(lost) > 0 {
 		sentences = append(sentences, "Losing "+joinAlternatives(lost)+" loses the quorum.")
 	}
-	if unknown := byOutcome[admin.QuorumUnknown]; len(unknown) > 0 {
+	if unknown := byOutcome[api.QuorumUnknown]; len(unknown) > 0 {
 		var voters []string
 		for _, r := range s.Replicas {
 			if r.Voter && r.Zone == "" {
@@ -114,7 +114,7 @@ func joinAlternatives(names []string) string {
 
 // spreadProblems returns a problem if the reachable replicas would allow a better spread of the voters.
 // That two zones cannot both be dispensable is not a problem, because nothing can be done about it.
-func spreadProblems(a *analysis) []admin.Problem {
+func spreadProblems(a *analysis) []api.Problem {
 	voters := map[string]int{}
 	total := 0
 	populated := map[string]bool{}
@@ -128,7 +128,7 @@ func spreadProblems(a *analysis) []admin.Problem {
 		}
 	}
 	if total == 1 && a.Raft.Wanted == 1 && len(populated) >= 3 {
-		return []admin.Problem{{Code: problem.VotersNotSpread, Detail: fmt.Sprintf("the replicas are in %d zones, but shared.voters is 1", len(populated))}}
+		return []api.Problem{{Code: problem.VotersNotSpread, Detail: fmt.Sprintf("the replicas are in %d zones, but shared.voters is 1", len(populated))}}
 	}
 	for _, crowded := range a.Table.Zones().Names() {
 		i := slices.IndexFunc(a.Members, func(m raftnode.Member) bool {
@@ -138,7 +138,7 @@ func spreadProblems(a *analysis) []admin.Problem {
 		if i >= 0 {
 			m := &a.Members[i]
 			detail := fmt.Sprintf("%s has %d of %d voters, although %s in %s could vote", crowded, voters[crowded], total, m.Name, m.Zone)
-			return []admin.Problem{{Code: problem.VotersNotSpread, Detail: detail}}
+			return []api.Problem{{Code: problem.VotersNotSpread, Detail: detail}}
 		}
 	}
 	return nil
@@ -146,7 +146,7 @@ func spreadProblems(a *analysis) []admin.Problem {
 
 // undefinedZoneProblems returns a problem for each reachable replica whose replica.zone is ignored.
 // Without any zones, the setting is only a preparation.
-func undefinedZoneProblems(a *analysis) (problems []admin.Problem) {
+func undefinedZoneProblems(a *analysis) (problems []api.Problem) {
 	zoneMap := a.Table.Zones()
 	for _, m := range a.Members {
 		named := m.Report.Zone
@@ -154,7 +154,7 @@ func undefinedZoneProblems(a *analysis) (problems []admin.Problem) {
 			continue
 		}
 		if len(zoneMap.Names()) > 0 && !zoneMap.Has(named) {
-			problems = append(problems, admin.Problem{Code: problem.ZoneUndefined, Replica: m.Name, Detail: "has replica.zone " + named + ", which is not in shared.zones"})
+			problems = append(problems, api.Problem{Code: problem.ZoneUndefined, Replica: m.Name, Detail: "has replica.zone " + named + ", which is not in shared.zones"})
 		}
 	}
 	return problems

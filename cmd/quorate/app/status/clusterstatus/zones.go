@@ -3,7 +3,7 @@ package clusterstatus
 import (
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
@@ -15,19 +15,19 @@ const maxSingleZone = 1000
 
 // PastZones describes the workers of each zone at an earlier point in time. It returns nil if there
 // were no zones.
-func PastZones(p *history.Past) *admin.Zones {
+func PastZones(p *history.Past) *api.Zones {
 	return newAvailability(p.Table, workerStatusesAt(p), nil).zones()
 }
 
 // zones describes the workers of each zone. It returns nil if there are no zones.
-func (a availability) zones() *admin.Zones {
+func (a availability) zones() *api.Zones {
 	zoneMap := a.table.Zones()
 	if len(zoneMap.Names()) == 0 {
 		return nil
 	}
-	out := &admin.Zones{}
+	out := &api.Zones{}
 	for _, name := range zoneMap.Names() {
-		out.List = append(out.List, admin.Zone{Name: name})
+		out.List = append(out.List, api.Zone{Name: name})
 	}
 	onlyZone := map[appid.ID]string{} // "" if the workers are in several zones, or one is in none
 	for _, w := range a.workers {
@@ -54,11 +54,11 @@ func (a availability) zones() *admin.Zones {
 
 // rowOfZone returns the item of z.List with the given name. It adds the item without a name when
 // that is first needed.
-func rowOfZone(z *admin.Zones, name string) *admin.Zone {
-	i := slices.IndexFunc(z.List, func(row admin.Zone) bool { return row.Name == name })
+func rowOfZone(z *api.Zones, name string) *api.Zone {
+	i := slices.IndexFunc(z.List, func(row api.Zone) bool { return row.Name == name })
 	if i < 0 {
 		i = len(z.List)
-		z.List = append(z.List, admin.Zone{Name: name})
+		z.List = append(z.List, api.Zone{Name: name})
 	}
 	return &z.List[i]
 }
@@ -76,7 +76,7 @@ func (s *workerStatus) eachAvailableApplication(state *fsm.State, f func(appid.I
 }
 
 // listSingleZone returns the first applications that have a zone in onlyZone, and the number of the others.
-func listSingleZone(onlyZone map[appid.ID]string) (list []admin.ZoneApplication, more int) {
+func listSingleZone(onlyZone map[appid.ID]string) (list []api.ZoneApplication, more int) {
 	var ids []appid.ID
 	for id, zone := range onlyZone {
 		if zone != "" {
@@ -85,7 +85,7 @@ func listSingleZone(onlyZone map[appid.ID]string) (list []admin.ZoneApplication,
 	}
 	slices.SortFunc(ids, appid.ID.Compare)
 	for _, id := range ids[:min(len(ids), maxSingleZone)] {
-		list = append(list, admin.ZoneApplication{Context: string(id.Path), Host: id.Host, Zone: onlyZone[id]})
+		list = append(list, api.ZoneApplication{Context: string(id.Path), Host: id.Host, Zone: onlyZone[id]})
 	}
 	return list, len(ids) - len(list)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/connectivity"
 	"github.com/quorate/quorate/internal/problem"
@@ -157,7 +157,7 @@ func TestZonesBeforeTheReplicaHasJoined(t *testing.T) {
 	in := inputOf(zonedShop.state(t))
 	in.Members = nil
 	z := Build(in).Zones
-	if z.Summary != "" || slices.ContainsFunc(z.List, func(row admin.Zone) bool { return row.Replicas != nil }) {
+	if z.Summary != "" || slices.ContainsFunc(z.List, func(row api.Zone) bool { return row.Replicas != nil }) {
 		t.Errorf("%+v", z)
 	}
 }
@@ -183,7 +183,7 @@ func TestZonesNameOnlyVotersAndApplicationsAtRisk(t *testing.T) {
 	withMembers("A B X x")(in)
 	z := Build(in).Zones
 	wantEqual(t, "summary", z.Summary, "Losing a or b may lose the quorum, because no zone is known for lb3.")
-	wantEqual(t, "applications", z.SingleZone, []admin.ZoneApplication{{Context: "/shop", Zone: "a"}})
+	wantEqual(t, "applications", z.SingleZone, []api.ZoneApplication{{Context: "/shop", Zone: "a"}})
 }
 
 func TestSingleVoterIsNoProblemWithTwoReachableZones(t *testing.T) {

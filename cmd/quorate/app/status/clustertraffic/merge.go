@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/proxy/hour"
@@ -26,8 +26,8 @@ type retainedSteps struct {
 
 // Merge combines this replica's report with those of its peers. The name argument is this replica's
 // name.
-func (retained Merger) Merge(now time.Time, name string, own hour.Report, members []raftnode.Member, responses map[string]json.RawMessage) admin.TrafficHistory {
-	h := admin.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every)}
+func (retained Merger) Merge(now time.Time, name string, own hour.Report, members []raftnode.Member, responses map[string]json.RawMessage) api.TrafficHistory {
+	h := api.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every)}
 	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // this replica has not joined a cluster yet
 		members = append(members, raftnode.Member{Name: name, Self: true})
 	}
@@ -50,7 +50,7 @@ func (retained Merger) Merge(now time.Time, name string, own hour.Report, member
 				retained[m.ID] = retainedSteps{h.End, report.Steps}
 			}
 		}
-		replica := admin.ReplicaHour{Name: m.Name, Silent: silent, Rates: []admin.Rate{}}
+		replica := api.ReplicaHour{Name: m.Name, Silent: silent, Rates: []api.Rate{}}
 		if !silent || len(report.Steps) > 0 {
 			replica.Rates = mergeRates(report)
 		}
@@ -74,21 +74,21 @@ func (retained Merger) Merge(now time.Time, name string, own hour.Report, member
 	for _, r := range reports {
 		all.Add(r.Minute.All, r.Minute.Seconds)
 	}
-	h.Recent.All = admin.Rate(all.Rate())
+	h.Recent.All = api.Rate(all.Rate())
 	h.Recent.Applications = mergeRecent(reports, func(m *hour.Minute) map[string]hour.Recent { return m.Applications })
 	h.Recent.Sites = mergeRecent(reports, func(m *hour.Minute) map[string]hour.Recent { return m.Sites })
 	h.Recent.Workers = mergeRecent(reports, func(m *hour.Minute) map[string]hour.Recent { return m.Workers })
 	return h
 }
 
-func mergeRates(reports ...*hour.Report) (list []admin.Rate) {
+func mergeRates(reports ...*hour.Report) (list []api.Rate) {
 	for _, r := range hour.Rates(reports...) {
-		list = append(list, admin.Rate(r))
+		list = append(list, api.Rate(r))
 	}
 	return list
 }
 
-func mergeWorkerHours(reports []*hour.Report) map[string]admin.WorkerHour {
+func mergeWorkerHours(reports []*hour.Report) map[string]api.WorkerHour {
 	sums := map[string]hour.Counted{}
 	for _, r := range reports {
 		for route, c := range r.Workers {
@@ -96,16 +96,16 @@ func mergeWorkerHours(reports []*hour.Report) map[string]admin.WorkerHour {
 			sums[route] = c
 		}
 	}
-	workers := make(map[string]admin.WorkerHour, len(sums))
+	workers := make(map[string]api.WorkerHour, len(sums))
 	for route, c := range sums {
-		workers[route] = admin.WorkerHour{Requests: c.Requests, Errors: c.Errors, Sessions: c.Sessions.Count(), InFlight: map[string]int64{}}
+		workers[route] = api.WorkerHour{Requests: c.Requests, Errors: c.Errors, Sessions: c.Sessions.Count(), InFlight: map[string]int64{}}
 	}
 	return workers
 }
 
 // mergeRecent sums the selected part of each report's last minute, by name.
-func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour.Recent) map[string]admin.RecentRate {
-	rates := map[string]admin.RecentRate{}
+func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour.Recent) map[string]api.RecentRate {
+	rates := map[string]api.RecentRate{}
 	for _, first := range reports {
 		for name := range part(&first.Minute) {
 			if _, done := rates[name]; done {
@@ -120,7 +120,7 @@ func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour
 				outcomes.Add(recent.Outcomes)
 				excused += recent.Excused
 			}
-			rates[name] = admin.RecentRate{Rate: admin.Rate(sum.Rate()), Failing: sum.Failing, Outcomes: outcomes, Excused: excused}
+			rates[name] = api.RecentRate{Rate: api.Rate(sum.Rate()), Failing: sum.Failing, Outcomes: outcomes, Excused: excused}
 		}
 	}
 	return rates
@@ -128,7 +128,7 @@ func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour
 
 // WithInFlight returns a copy of workers with the in-flight requests that all members have
 // reported.
-func WithInFlight(workers map[string]admin.WorkerHour, members []raftnode.Member) map[string]admin.WorkerHour {
+func WithInFlight(workers map[string]api.WorkerHour, members []raftnode.Member) map[string]api.WorkerHour {
 	inFlight := map[fsm.JVMRoute]map[string]int64{}
 	for _, m := range members {
 		if !m.Reachable {

@@ -17,7 +17,8 @@ import (
 	"time"
 
 	"github.com/prometheus/common/expfmt"
-	"github.com/quorate/quorate/admin"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historyfile"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/config"
@@ -46,7 +47,7 @@ func WriteBundle(ctx context.Context, w io.Writer, r *Replica) error {
 		{"config.yaml", func(w io.Writer) error { return writeConfigWithoutSecrets(w, *r.LatestConfig) }},
 		{"status.json", asJSON(func() any { return r.Status })},
 		{"workers.json", asJSON(func() any { return r.Workers })},
-		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: ExamineReplica(ctx, r)} })},
+		{"doctor.json", asJSON(func() any { return api.Findings{Findings: ExamineReplica(ctx, r)} })},
 		{"hashes.json", asJSON(r.Hashes)},
 		{"state.snapshot", fsm.NoValues.State(r.State).WriteSnapshot},
 		{historyfile.BundleName, func(w io.Writer) error { historyErr = r.writeHistory(w); return nil }},

@@ -15,7 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historyfile"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
@@ -106,7 +106,7 @@ func TestBundleDescribesTheReplica(t *testing.T) {
 	if list := files["lb1/files.txt"]; strings.Contains(list, dir+"\n") {
 		t.Errorf("a directory is listed:\n%s", list)
 	}
-	var checks admin.Findings
+	var checks api.Findings
 	must(t, json.Unmarshal([]byte(files["lb1/doctor.json"]), &checks))
 	wantFindings(t, checks.Findings, "data directory: writable", "open files: ", "ok configuration: ", "ok cluster: ", "ok workers: 0 of 0 reachable")
 }

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
@@ -28,7 +28,7 @@ import (
 
 // ExamineHost checks whether this host is ready for a replica with the given configuration. It is
 // used when no replica is running.
-func ExamineHost(ctx context.Context, conf *config.Config) []admin.Finding {
+func ExamineHost(ctx context.Context, conf *config.Config) []api.Finding {
 	x := &report{}
 	x.runConcurrently(
 		func(x *report) { x.checkDataDir(conf.Replica.DataDir) },

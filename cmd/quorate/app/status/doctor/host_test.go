@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/raftnode"
@@ -27,7 +27,7 @@ func must(t *testing.T, err error) {
 }
 
 // wantFindings checks that there is exactly one finding for each text, and that it contains the text.
-func wantFindings(t *testing.T, findings []admin.Finding, want ...string) {
+func wantFindings(t *testing.T, findings []api.Finding, want ...string) {
 	t.Helper()
 	var got []string
 	for _, f := range findings {

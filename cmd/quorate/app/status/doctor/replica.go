@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/admin"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
@@ -35,8 +36,8 @@ const Timeout = 30 * time.Second
 type Replica struct {
 	Config       *config.Config // as loaded at startup
 	LatestConfig *config.Config // as most recently loaded
-	Status       admin.Status
-	Workers      admin.Workers
+	Status       api.Status
+	Workers      api.Workers
 	Members      []raftnode.Member
 	State        *fsm.State
 	Table        *route.Table
@@ -53,7 +54,7 @@ type Replica struct {
 
 // ExamineReplica runs the checks inside a replica, so that they use its user account, resource limits
 // and network position. The findings are in the order of the checks.
-func ExamineReplica(ctx context.Context, r *Replica) []admin.Finding {
+func ExamineReplica(ctx context.Context, r *Replica) []api.Finding {
 	ctx, cancel := context.WithTimeout(ctx, Timeout-2*time.Second)
 	defer cancel()
 	cluster, addresses := r.Status.Cluster, r.Status.Replica.Addresses
@@ -83,7 +84,7 @@ func ExamineReplica(ctx context.Context, r *Replica) []admin.Finding {
 
 // checkListeners connects to this replica's HTTP listeners. A connection to a TCP listener would reach a worker,
 // or count as a client that was turned away.
-func (x *report) checkListeners(addresses admin.Addresses) {
+func (x *report) checkListeners(addresses api.Addresses) {
 	for _, address := range addresses.Traffic {
 		if balancer := addresses.TCP[address]; balancer != "" {
 			x.ok("traffic "+address, "forwards TCP to the balancer %s", balancer)
@@ -97,7 +98,7 @@ func (x *report) checkListeners(addresses admin.Addresses) {
 
 // checkCluster reports the problems from `quorate status` with their remedies. It skips unreachable
 // replicas and this replica's certificates, which checkReplicas and checkExpiry cover.
-func (x *report) checkCluster(status admin.Status) {
+func (x *report) checkCluster(status api.Status) {
 	k := status.Cluster
 	found := k.ID == ""
 	if found {
@@ -132,7 +133,7 @@ func (x *report) checkCluster(status admin.Status) {
 
 // checkReplicas checks every other member's cluster port, and its gossip port over TCP and UDP. The
 // gossip argument g is nil on a standalone replica.
-func (x *report) checkReplicas(ctx context.Context, members []raftnode.Member, g *gossip.Gossip, status *admin.Status) {
+func (x *report) checkReplicas(ctx context.Context, members []raftnode.Member, g *gossip.Gossip, status *api.Status) {
 	if g == nil {
 		return
 	}
@@ -147,7 +148,7 @@ func (x *report) checkReplicas(ctx context.Context, members []raftnode.Member, g
 				x.ok("tcp "+m.Address, "%s responds", m.Name)
 			} else {
 				silent = m.Name
-				advice := status.Advice(admin.Problem{Code: problem.ReplicaUnreachable, Replica: m.Name})
+				advice := status.Advice(api.Problem{Code: problem.ReplicaUnreachable, Replica: m.Name})
 				x.fail("tcp "+m.Address, "%s does not respond: %s. %s", m.Name, m.Error, strings.ReplaceAll(advice, "`", ""))
 			}
 			if at := m.Report.Addresses.Gossip; at != "" {
@@ -179,7 +180,7 @@ func unresponsiveSeeds(seeds []gossip.SilentSeed, members []raftnode.Member) []g
 }
 
 // checkWorkers reports the workers that are slow or unreachable from the named replica.
-func (x *report) checkWorkers(all []admin.Worker, replica string) {
+func (x *report) checkWorkers(all []api.Worker, replica string) {
 	reached := 0
 	for _, w := range all {
 		if w.Reachable[replica] {
@@ -258,10 +259,10 @@ func (x *report) checkAdvertising(ctx context.Context, conf *config.Config, mcmp
 }
 
 // checkACME reports the certificates without problems. checkCluster reports the others.
-func (x *report) checkACME(status admin.Status) {
+func (x *report) checkACME(status api.Status) {
 	for _, c := range status.Certificates {
-		isValid := c.State == admin.CertificateValid || c.State == admin.CertificateRenewing
-		if c.Source == admin.CertificateFromACME && c.NotAfter != nil && isValid {
+		isValid := c.State == api.CertificateValid || c.State == api.CertificateRenewing
+		if c.Source == api.CertificateFromACME && c.NotAfter != nil && isValid {
 			x.ok("certificate "+c.Names[0], "%s; renewed automatically", listenertls.DescribeExpiry(*c.NotAfter, time.Now()))
 		}
 	}
@@ -269,10 +270,10 @@ func (x *report) checkACME(status admin.Status) {
 
 // checkFloatingIPs reports the holder of each address, and warns if no replica could take over.
 // checkCluster reports the problems.
-func (x *report) checkFloatingIPs(status admin.Status) {
+func (x *report) checkFloatingIPs(status api.Status) {
 	for _, f := range status.FloatingIPs {
 		switch what, standby := "floating IP "+f.Address, f.Standby(); {
-		case f.Holder == "" || f.State == admin.FloatingIPConflict:
+		case f.Holder == "" || f.State == api.FloatingIPConflict:
 		case len(standby) == 0:
 			x.warn(what, "held by %s; no other replica can take over", f.Holder)
 		default:

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
 	"github.com/quorate/quorate/config"
@@ -47,7 +47,7 @@ func TestDoctorFailsForACertificateThatIsNotValidYet(t *testing.T) {
 func TestDoctorReportsCertificateOnce(t *testing.T) {
 	var x report
 	x.checkExpiry(map[string]certfile.Summary{"own.pem": {Leaf: new(x509.Certificate), NotAfter: time.Now().Add(50*time.Hour - time.Minute)}}, x.fail)
-	x.checkCluster(admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
+	x.checkCluster(api.Status{Cluster: api.Cluster{ID: "c", Leader: "lb1"}, Replica: api.Self{Name: "lb1"}, Problems: []api.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb1", Detail: "certificate own.pem expires in 2d"},
 		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate other.pem expires in 3d"},
 	}})
@@ -78,7 +78,7 @@ func standaloneReplica(t *testing.T) *Replica {
 	cfg := loopbackConfig(t)
 	return &Replica{
 		Config: cfg, LatestConfig: cfg, State: fsm.New(), Table: sharedsettings.PreviewTable(cfg),
-		Status:       admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1", Voters: 1}},
+		Status:       api.Status{Cluster: api.Cluster{ID: "c", Leader: "lb1", Voters: 1}},
 		Members:      []raftnode.Member{{Name: "lb1"}},
 		Certificates: listenertls.New(slog.New(slog.DiscardHandler)),
 	}
@@ -110,20 +110,20 @@ func TestExamineReplicaRunsAllChecksInOrder(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	settings.MaxWorkers = 1
 	r.State = statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
-	r.Workers.Workers = []admin.Worker{{Route: "w1", Type: "ajp", Host: "app", Port: 8009, Status: "slow", Why: "responds slowly", Reachable: map[string]bool{"lb1": true}}}
+	r.Workers.Workers = []api.Worker{{Route: "w1", Type: "ajp", Host: "app", Port: 8009, Status: "slow", Why: "responds slowly", Reachable: map[string]bool{"lb1": true}}}
 	r.Members = []raftnode.Member{
 		{Name: "lb1", Self: true, Report: raftnode.Report{Zone: "dc9"}},
 		{Name: "lb2", Address: "lb2:7300", Reachable: true},
 		{Name: "lb3", Address: "lb3:7300", Error: "timeout", Report: raftnode.Report{Addresses: raftnode.Addresses{Gossip: seed}}},
 	}
 	r.Status.Replica.Addresses.Traffic = []string{traffic, "portless"}
-	r.Status.FloatingIPs = []admin.FloatingIP{
+	r.Status.FloatingIPs = []api.FloatingIP{
 		{Address: "192.0.2.1"},
-		{Address: "192.0.2.2", Holder: "lb1", State: admin.FloatingIPConflict},
+		{Address: "192.0.2.2", Holder: "lb1", State: api.FloatingIPConflict},
 		{Address: "192.0.2.3", Holder: "lb1"},
-		{Address: "192.0.2.4", Holder: "lb1", Replicas: []admin.FloatingIPReplica{{Name: "lb2", Eligible: true}}},
+		{Address: "192.0.2.4", Holder: "lb1", Replicas: []api.FloatingIPReplica{{Name: "lb2", Eligible: true}}},
 	}
-	r.Status.Certificates = []admin.Certificate{
+	r.Status.Certificates = []api.Certificate{
 		{Names: []string{"a.example"}, Source: "acme", State: "valid", NotAfter: &end},
 		{Names: []string{"b.example"}, Source: "acme", State: "renewing", NotAfter: &end},
 		{Names: []string{"c.example"}, Source: "acme", State: "failing", NotAfter: &end},
@@ -161,20 +161,20 @@ func TestExamineReplicaRunsAllChecksInOrder(t *testing.T) {
 }
 
 func TestUnformedClusterFails(t *testing.T) {
-	for want, forming := range map[string]*admin.Forming{
+	for want, forming := range map[string]*api.Forming{
 		"not formed":                        nil,
 		"not formed; starting":              {Found: 1, Expected: 1, Why: "starting"},
 		"not formed, 2 of 3 replicas found": {Found: 2, Expected: 3},
 	} {
 		var x report
-		x.checkCluster(admin.Status{Cluster: admin.Cluster{Forming: forming}})
+		x.checkCluster(api.Status{Cluster: api.Cluster{Forming: forming}})
 		wantFindings(t, x.findings, "fail cluster: "+want)
 	}
 }
 
 func TestProblemsWithTheirOwnCheckAreNotRepeated(t *testing.T) {
 	var x report
-	x.checkCluster(admin.Status{Cluster: admin.Cluster{ID: "c"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
+	x.checkCluster(api.Status{Cluster: api.Cluster{ID: "c"}, Replica: api.Self{Name: "lb1"}, Problems: []api.Problem{
 		{Code: problem.CRLExpires, Replica: "lb1"},
 		{Code: problem.ReplicaUnreachable, Replica: "lb2"},
 		{Code: problem.FewVoters, Replica: "lb1", Detail: "is the only voter"},
@@ -184,7 +184,7 @@ func TestProblemsWithTheirOwnCheckAreNotRepeated(t *testing.T) {
 
 func TestWorkerThatOnlyOtherReplicasReachFails(t *testing.T) {
 	var x report
-	x.checkWorkers([]admin.Worker{{Route: "w1", Type: "ajp", Host: "app", Port: 8009, Why: "timeout", Reachable: map[string]bool{"lb2": true}}}, "lb1")
+	x.checkWorkers([]api.Worker{{Route: "w1", Type: "ajp", Host: "app", Port: 8009, Why: "timeout", Reachable: map[string]bool{"lb2": true}}}, "lb1")
 	wantFindings(t, x.findings, "fail worker w1: ajp://app:8009: timeout")
 }
 
@@ -214,11 +214,11 @@ func TestDoctorWarnsOfACollectorThatRefuses(t *testing.T) {
 // The name would also select the replacement of a lost replica.
 func TestDoctorAdvisesTheIDOfAReplicaThatSharesItsName(t *testing.T) {
 	const id = "3f7d19aa5c0e4b6d8f1a2b3c4d5e6f70"
-	lost := admin.Replica{Name: "lb2", ID: id}
+	lost := api.Replica{Name: "lb2", ID: id}
 	for other, want := range map[string]string{"lb2": textfmt.ShortID(id), "lb3": "lb2"} {
-		status := admin.Status{
-			Cluster:  admin.Cluster{ID: "c", Leader: "lb1"},
-			Replicas: []admin.Replica{{Name: other, ID: "9b8a7c6d5e4f", Reachable: true}, lost},
+		status := api.Status{
+			Cluster:  api.Cluster{ID: "c", Leader: "lb1"},
+			Replicas: []api.Replica{{Name: other, ID: "9b8a7c6d5e4f", Reachable: true}, lost},
 		}
 		var x report
 		x.checkReplicas(t.Context(), []raftnode.Member{{Name: "lb2"}}, new(gossip.Gossip), &status)

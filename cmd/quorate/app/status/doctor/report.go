@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 )
 
 // report collects findings. Its checks can run concurrently.
 type report struct {
 	mu       sync.Mutex
-	findings []admin.Finding
+	findings []api.Finding
 }
 
 func (x *report) ok(what, format string, args ...any) { x.add("ok", what, format, args) }
@@ -22,7 +22,7 @@ func (x *report) fail(what, format string, args ...any) { x.add("fail", what, fo
 func (x *report) add(result, what, format string, args []any) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.findings = append(x.findings, admin.Finding{Result: result, What: what, Detail: fmt.Sprintf(format, args...)})
+	x.findings = append(x.findings, api.Finding{Result: result, What: what, Detail: fmt.Sprintf(format, args...)})
 }
 
 // runConcurrently runs the checks concurrently and appends their findings in argument order.

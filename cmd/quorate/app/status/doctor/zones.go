@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/internal/zones"
@@ -16,7 +16,7 @@ const maxZoneNames = 5
 
 // checkZones reports the replicas and workers that are in no zone, and the zones that they name in vain.
 // While there are zones, checkCluster reports the names of the replicas.
-func (x *report) checkZones(status admin.Status, members []raftnode.Member, state *fsm.State) {
+func (x *report) checkZones(status api.Status, members []raftnode.Member, state *fsm.State) {
 	zoneMap := zones.NewMap(state.Settings().Zones)
 	hasZones := len(zoneMap.Names()) > 0
 	var replicas, unreported, workers []string

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/test/statetest"
@@ -35,13 +35,13 @@ func TestCheckZones(t *testing.T) {
 			[]string{"warn zone dc9: is named by w3,", "warn replicas without a zone: lb2.", "warn replicas of unknown zone: lb3.", "warn workers without a zone: w2."}},
 	} {
 		state := statetest.MustApply(t, statetest.Newest(t), c.commands...)
-		var status admin.Status
+		var status api.Status
 		if len(state.Settings().Zones) > 0 {
-			status.Zones = &admin.Zones{Summary: "Summary"}
+			status.Zones = &api.Zones{Summary: "Summary"}
 		}
 		var x report
 		x.checkZones(status, c.members, state)
-		if !slices.EqualFunc(x.findings, c.want, func(f admin.Finding, want string) bool {
+		if !slices.EqualFunc(x.findings, c.want, func(f api.Finding, want string) bool {
 			return strings.HasPrefix(f.Result+" "+f.What+": "+f.Detail, want)
 		}) {
 			t.Errorf("%s: %+v", name, x.findings)

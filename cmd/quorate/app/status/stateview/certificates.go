@@ -4,18 +4,18 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/certfile"
 )
 
 // CertificatesOf describes the certificates of shared.acme.hosts at the given time. The parse
 // function describes the chain in a record.
-func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) certfile.Summary) (list []admin.Certificate) {
+func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) certfile.Summary) (list []api.Certificate) {
 	account := s.ACMERecord("")
 	for _, host := range s.Settings().ACME.Hosts {
 		r := s.ACMERecord(host)
-		c := admin.Certificate{Names: []string{host}, Source: admin.CertificateFromACME, RenewAt: optionalTime(r.RenewAt)}
+		c := api.Certificate{Names: []string{host}, Source: api.CertificateFromACME, RenewAt: optionalTime(r.RenewAt)}
 		SetCertificateDetails(&c, parse(r))
 		failed := r
 		if account.Failures > 0 && account.AccountURL == "" { // no host can be renewed without the account
@@ -28,15 +28,15 @@ func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) cert
 		c.RetryAt = optionalTime(failed.RetryAt)
 		switch {
 		case c.NotAfter != nil && now.After(*c.NotAfter):
-			c.State = admin.CertificateExpired
+			c.State = api.CertificateExpired
 		case c.Failures > 0:
-			c.State = admin.CertificateFailing
+			c.State = api.CertificateFailing
 		case r.Chain == "":
-			c.State = admin.CertificatePending
+			c.State = api.CertificatePending
 		case r.OrderKey != "" || r.RenewAt <= now.UnixMilli():
-			c.State = admin.CertificateRenewing
+			c.State = api.CertificateRenewing
 		default:
-			c.State = admin.CertificateValid
+			c.State = api.CertificateValid
 		}
 		list = append(list, c)
 	}
@@ -44,7 +44,7 @@ func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) cert
 }
 
 // SetCertificateDetails sets the fields of c that come from the chain itself, if there is one.
-func SetCertificateDetails(c *admin.Certificate, chain certfile.Summary) {
+func SetCertificateDetails(c *api.Certificate, chain certfile.Summary) {
 	if leaf := chain.Leaf; leaf != nil {
 		c.Issuer = cmp.Or(leaf.Issuer.CommonName, leaf.Issuer.String())
 		c.Serial = leaf.SerialNumber.Text(16)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/test/statetest"
@@ -16,9 +16,9 @@ import (
 func TestCertificateExpiresWithItsChain(t *testing.T) {
 	end := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	leaf := &x509.Certificate{Issuer: pkix.Name{CommonName: "CA"}, SerialNumber: big.NewInt(255), NotAfter: end.Add(time.Hour)}
-	var got admin.Certificate
+	var got api.Certificate
 	SetCertificateDetails(&got, certfile.Summary{Leaf: leaf, NotAfter: end})
-	wantEqual(t, "certificate", got, admin.Certificate{Issuer: "CA", Serial: "ff", NotAfter: &end})
+	wantEqual(t, "certificate", got, api.Certificate{Issuer: "CA", Serial: "ff", NotAfter: &end})
 }
 
 func TestCertificateHasTheFailuresOfAnAccountThatIsNotRegistered(t *testing.T) {
@@ -31,10 +31,10 @@ func TestCertificateHasTheFailuresOfAnAccountThatIsNotRegistered(t *testing.T) {
 		got := CertificatesOf(s, time.Now(), func(fsm.ACMERecord) certfile.Summary { return certfile.Summary{} })[0]
 		wantEqual(t, "failures", got.Failures, want)
 		if want == 0 {
-			wantEqual(t, "state", got.State, admin.CertificatePending)
+			wantEqual(t, "state", got.State, api.CertificatePending)
 			continue
 		}
-		wantEqual(t, "state", got.State, admin.CertificateFailing)
+		wantEqual(t, "state", got.State, api.CertificateFailing)
 		wantEqual(t, "error", got.Error, "account registration failed: refused")
 		wantEqual(t, "failing since", got.FailingSince, optionalTime(1000))
 		wantEqual(t, "retry", got.RetryAt, optionalTime(2000))

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/errorrate"
@@ -83,8 +83,8 @@ func TestRolledBackRolloutHasItsFiguresAndACommandToStartAgain(t *testing.T) {
 		fsm.Command{Op: fsm.OpConfig, Route: "w9", Config: &fsm.NodeConfig{Balancer: "other", Type: "http", Host: "w9", Port: 80}})
 	s = statetest.MustApply(t, s, s.Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{New: fsm.Outcomes{Requests: 9, Failures: 5}}))
 	got := RolloutsOf(s)[0]
-	wantEqual(t, "new version", got.New, admin.RolloutVersion{Workers: []string{"green"}, Requests: 9, Failures: 5})
-	wantEqual(t, "old version", got.Old, admin.RolloutVersion{Workers: []string{"blue"}})
+	wantEqual(t, "new version", got.New, api.RolloutVersion{Workers: []string{"green"}, Requests: 9, Failures: 5})
+	wantEqual(t, "old version", got.Old, api.RolloutVersion{Workers: []string{"blue"}})
 	wantEqual(t, "command", got.Overrule, "quorate rollout start /shop --to-workers green --balancer mycluster --on-failure hold "+
 		"--steps "+textfmt.Word("5,25,50,100")+" --interval 5m0s --reuse-workers --skip-judgement")
 }

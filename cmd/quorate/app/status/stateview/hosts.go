@@ -4,32 +4,32 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/route"
 )
 
 // HostsOf lists the declared and the remembered host names of a routing table.
-func HostsOf(table *route.Table) admin.Hosts {
+func HostsOf(table *route.Table) api.Hosts {
 	s := table.State()
-	out := admin.Hosts{Hosts: []admin.Host{}, Replicated: true}
+	out := api.Hosts{Hosts: []api.Host{}, Replicated: true}
 	declared := DeclaredHostsOf(s)
 	out.Sites = declared
 	for name, sites := range declared {
-		hasWorker := slices.ContainsFunc(sites, func(site admin.HostSite) bool { return site.Workers > 0 })
-		out.Hosts = append(out.Hosts, admin.Host{Name: name, Registered: hasWorker})
+		hasWorker := slices.ContainsFunc(sites, func(site api.HostSite) bool { return site.Workers > 0 })
+		out.Hosts = append(out.Hosts, api.Host{Name: name, Registered: hasWorker})
 	}
 	for _, h := range table.RememberedHosts() {
 		if declared[h.Name] == nil {
-			out.Hosts = append(out.Hosts, admin.Host{Name: h.Name, Registered: h.Registered})
+			out.Hosts = append(out.Hosts, api.Host{Name: h.Name, Registered: h.Registered})
 		}
 	}
-	slices.SortFunc(out.Hosts, func(a, b admin.Host) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(out.Hosts, func(a, b api.Host) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 
 // DeclaredHostsOf returns the sites of each host in shared.sites, and of each remembered name that a wildcard there covers.
-func DeclaredHostsOf(s *fsm.State) map[string][]admin.HostSite {
+func DeclaredHostsOf(s *fsm.State) map[string][]api.HostSite {
 	if len(s.Settings().Sites) == 0 {
 		return nil
 	}
@@ -39,9 +39,9 @@ func DeclaredHostsOf(s *fsm.State) map[string][]admin.HostSite {
 			workers[n.Config.Balancer]++
 		}
 	}
-	declared := map[string][]admin.HostSite{}
+	declared := map[string][]api.HostSite{}
 	add := func(name string, site *fsm.Site) {
-		declared[name] = append(declared[name], admin.HostSite{Path: site.Path, Balancer: site.Balancer, Workers: workers[site.Balancer]})
+		declared[name] = append(declared[name], api.HostSite{Path: site.Path, Balancer: site.Balancer, Workers: workers[site.Balancer]})
 	}
 	for _, site := range s.Settings().Sites {
 		for _, name := range site.Hosts {

@@ -4,18 +4,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/eligibility"
 )
 
 // OutagesOf lists the applications that lost their last worker through a failure.
-func OutagesOf(s *fsm.State) (list []admin.Outage) {
+func OutagesOf(s *fsm.State) (list []api.Outage) {
 	sitePaths := appid.SitePathsOf(s)
 	for _, o := range s.Outages() {
-		shown := min(len(o.Aliases), admin.MostAliases)
-		list = append(list, admin.Outage{
+		shown := min(len(o.Aliases), api.MostAliases)
+		list = append(list, api.Outage{
 			Host:     appid.MainHost(s, o.Aliases, o.Worker, ""),
 			Context:  string(o.Path),
 			SitePath: string(sitePaths.Of(o.Balancer, o.Aliases, o.Path)),
@@ -32,7 +32,7 @@ func OutagesOf(s *fsm.State) (list []admin.Outage) {
 
 // ShortagesOf lists the items of shared.applications that have fewer available workers than their
 // min_workers.
-func ShortagesOf(s *fsm.State, obstaclesOn func(*fsm.Node) eligibility.Lookup) (list []admin.Shortage) {
+func ShortagesOf(s *fsm.State, obstaclesOn func(*fsm.Node) eligibility.Lookup) (list []api.Shortage) {
 	items := s.Settings().Applications
 	if !slices.ContainsFunc(items, func(a fsm.Application) bool { return a.MinWorkers > 0 }) {
 		return nil
@@ -57,7 +57,7 @@ func ShortagesOf(s *fsm.State, obstaclesOn func(*fsm.Node) eligibility.Lookup) (
 	}
 	for i := range items {
 		if a := &items[i]; available[i] < a.MinWorkers {
-			list = append(list, admin.Shortage{Context: a.Context, Hosts: a.Hosts, Balancer: a.Balancer, Available: available[i], MinWorkers: a.MinWorkers})
+			list = append(list, api.Shortage{Context: a.Context, Hosts: a.Hosts, Balancer: a.Balancer, Available: available[i], MinWorkers: a.MinWorkers})
 		}
 	}
 	return list

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/statetest"
 )
@@ -16,7 +16,7 @@ func TestOutageNamesItsSiteAndItsLastWorker(t *testing.T) {
 	outage := fsm.Command{Op: fsm.OpOutage, Route: "w1", Context: "/wiki", Aliases: []string{"a.example"},
 		Config: &fsm.NodeConfig{Balancer: "wiki"}, Load: int(fsm.Enabled), Reason: "expired"}
 	s := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings}, outage)
-	wantEqual(t, "outages", OutagesOf(s), []admin.Outage{{
+	wantEqual(t, "outages", OutagesOf(s), []api.Outage{{
 		Host:     "a.example",
 		Context:  "/wiki",
 		SitePath: "/wiki/en",
@@ -30,10 +30,10 @@ func TestOutageNamesItsSiteAndItsLastWorker(t *testing.T) {
 
 func TestAliasesOfAnOutageAreTruncated(t *testing.T) {
 	outage := fsm.Command{Op: fsm.OpOutage, Context: "/shop", Config: &fsm.NodeConfig{}, Load: int(fsm.Enabled)}
-	for i := range admin.MostAliases + 2 {
+	for i := range api.MostAliases + 2 {
 		outage.Aliases = append(outage.Aliases, fmt.Sprintf("h%d", i))
 	}
 	got := OutagesOf(statetest.MustApply(t, statetest.Newest(t), outage))[0]
-	wantEqual(t, "shown aliases", len(got.Aliases), admin.MostAliases)
+	wantEqual(t, "shown aliases", len(got.Aliases), api.MostAliases)
 	wantEqual(t, "further aliases", got.More, 2)
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -16,7 +16,7 @@ import (
 )
 
 // RolloutsOf lists the rollouts of a state, which has no figures for a step in progress.
-func RolloutsOf(s *fsm.State) (list []admin.Rollout) {
+func RolloutsOf(s *fsm.State) (list []api.Rollout) {
 	for _, r := range s.Rollouts() {
 		var p rollout.Progress
 		if !r.IsAnalyzed() {
@@ -28,7 +28,7 @@ func RolloutsOf(s *fsm.State) (list []admin.Rollout) {
 }
 
 // RolloutOf describes a rollout of s with what a replica knows about its progress.
-func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Rollout {
+func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) api.Rollout {
 	if r.SkipsJudgement && progress.Harm+progress.Doubt != "" { // from the last evaluation before the operator overruled it
 		progress.Harm = ""
 		progress.Doubt = ""
@@ -36,9 +36,9 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Ro
 		progress.DoubtSince = time.Time{}
 	}
 	p := r.Plan
-	out := admin.Rollout{ID: r.ID, Context: string(r.Path), Alias: r.Alias, Application: appid.OfRollout(s, r).String(), Balancer: r.Balancer, Target: r.Target(),
+	out := api.Rollout{ID: r.ID, Context: string(r.Path), Alias: r.Alias, Application: appid.OfRollout(s, r).String(), Balancer: r.Balancer, Target: r.Target(),
 		State: r.State.String(), Percent: r.Percent(), Step: r.Step, Manual: r.Manual, Since: time.UnixMilli(r.Since).UTC(), By: r.By, Reason: r.Reason,
-		RolloutPlan: admin.RolloutPlan{Steps: p.Steps, Interval: new(float64(p.Interval) / 1000), MinRequests: &p.MinRequests, MaxErrorIncrease: new(float64(p.MaxErrorIncrease) / 1e6),
+		RolloutPlan: api.RolloutPlan{Steps: p.Steps, Interval: new(float64(p.Interval) / 1000), MinRequests: &p.MinRequests, MaxErrorIncrease: new(float64(p.MaxErrorIncrease) / 1e6),
 			OnFailure: new(p.OnFailure()), PreviewClients: append([]string{}, p.PreviewClients...), PreviewCookie: &p.PreviewCookie},
 		New: versionOf(progress.New), Old: versionOf(progress.Old), Waiting: progress.Waiting, Doubt: cmp.Or(progress.Harm, progress.Doubt),
 		DoubtSince: progress.DoubtSince.UTC(), SkipJudgement: r.SkipsJudgement, Qualifier: appid.RolloutQualifier(s, r),
@@ -104,9 +104,9 @@ func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
 		Switch("--manual", r.Manual).Switch("--no-wait", r.Manual).Switch("--reuse-workers", true).Switch("--skip-judgement", true)
 }
 
-func versionOf(t errorrate.Tally) admin.RolloutVersion {
+func versionOf(t errorrate.Tally) api.RolloutVersion {
 	round := func(n float64) int64 { return int64(math.Round(n)) }
-	return admin.RolloutVersion{Workers: []string{}, Requests: round(t.Requests), Failures: round(t.Failures),
+	return api.RolloutVersion{Workers: []string{}, Requests: round(t.Requests), Failures: round(t.Failures),
 		ClientErrors: round(t.ClientErrors), Slow: round(t.Slow), Hung: round(t.Hung), Diverted: round(t.Diverted)}
 }
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -12,7 +12,7 @@ import (
 )
 
 // RollsOf lists the rolling deployments of a state, which has no judgement of them.
-func RollsOf(s *fsm.State) (list []admin.Roll) {
+func RollsOf(s *fsm.State) (list []api.Roll) {
 	for _, r := range s.Rolls() {
 		list = append(list, RollOf(s, r, nil))
 	}
@@ -20,9 +20,9 @@ func RollsOf(s *fsm.State) (list []admin.Roll) {
 }
 
 // RollOf describes a rolling deployment of s with a judgement, which can be nil.
-func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) admin.Roll {
-	out := admin.Roll{Failure: r.Failure, By: r.By, Since: time.UnixMilli(r.Since).UTC(), Workers: []admin.RollWorker{}, RollPlan: admin.RollPlan{
-		RollKey: admin.RollKey{Context: string(r.Path), Alias: r.Alias, Run: r.Run},
+func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) api.Roll {
+	out := api.Roll{Failure: r.Failure, By: r.By, Since: time.UnixMilli(r.Since).UTC(), Workers: []api.RollWorker{}, RollPlan: api.RollPlan{
+		RollKey: api.RollKey{Context: string(r.Path), Alias: r.Alias, Run: r.Run},
 		Script:  r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit, SkipJudgement: r.SkipsJudgement,
 	}}
 	out.Balancer, out.ToBalancer = r.Balancer, r.ToBalancer
@@ -42,7 +42,7 @@ func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) admin.Roll {
 	out.OldIsWorse = v.OldIsWorse
 	out.LongestWait = v.LongestWait.Seconds()
 	for _, w := range slices.SortedFunc(slices.Values(r.Workers), func(a, b fsm.RollWorker) int { return textfmt.Natural(string(a.Route), string(b.Route)) }) {
-		out.Workers = append(out.Workers, admin.RollWorker{Route: string(w.Route), Host: w.Host, Port: w.Port, Alias: w.Alias, Stage: w.Stage.String()})
+		out.Workers = append(out.Workers, api.RollWorker{Route: string(w.Route), Host: w.Host, Port: w.Port, Alias: w.Alias, Stage: w.Stage.String()})
 		switch w.Version() {
 		case fsm.NewVersion:
 			out.New.Workers = append(out.New.Workers, string(w.Route))

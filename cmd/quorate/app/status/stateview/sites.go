@@ -3,7 +3,7 @@ package stateview
 import (
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -36,7 +36,7 @@ func isDisplaced(s *fsm.State, n *fsm.Node, aliases []string, path fsm.Path) boo
 	if !isSelectedByAlias(s, n) {
 		return false
 	}
-	names := s.SiteNames(aliases[:min(len(aliases), admin.MostAliases)], n.Route, n.Config.Host)
+	names := s.SiteNames(aliases[:min(len(aliases), api.MostAliases)], n.Route, n.Config.Host)
 	isFree := func(name string) bool { return SiteThatTakes(s, n.Config.Balancer, name, path) == nil }
 	return len(names) > 0 && !slices.ContainsFunc(names, isFree)
 }
@@ -83,13 +83,13 @@ func countsFor(s *fsm.State, item *fsm.Application, n *fsm.Node, aliases []strin
 }
 
 // unroutedOf lists the contexts of n that shared.sites keeps requests from.
-func unroutedOf(s *fsm.State, n *fsm.Node) (list []admin.Unrouted) {
+func unroutedOf(s *fsm.State, n *fsm.Node) (list []api.Unrouted) {
 	if isSelectedByAlias(s, n) {
 		return takenContextsOf(s, n)
 	}
 	for _, v := range s.UnroutedContexts(n) {
 		for _, c := range v.Contexts {
-			list = append(list, admin.Unrouted{Path: string(c.Path), Aliases: v.Aliases[:min(len(v.Aliases), admin.MostAliases)],
+			list = append(list, api.Unrouted{Path: string(c.Path), Aliases: v.Aliases[:min(len(v.Aliases), api.MostAliases)],
 				Why: "no site of the balancer " + n.Config.Balancer + " routes to it"})
 		}
 	}
@@ -97,11 +97,11 @@ func unroutedOf(s *fsm.State, n *fsm.Node) (list []admin.Unrouted) {
 }
 
 // takenContextsOf lists the contexts of n with those of their aliases that declared sites take.
-func takenContextsOf(s *fsm.State, n *fsm.Node) (list []admin.Unrouted) {
+func takenContextsOf(s *fsm.State, n *fsm.Node) (list []api.Unrouted) {
 	for _, v := range n.VHosts {
 		for _, c := range v.Contexts {
 			var taken, owners []string
-			for _, alias := range v.Aliases[:min(len(v.Aliases), admin.MostAliases)] {
+			for _, alias := range v.Aliases[:min(len(v.Aliases), api.MostAliases)] {
 				if site := SiteThatTakes(s, n.Config.Balancer, alias, c.Path); site != nil {
 					taken, owners = append(taken, alias), append(owners, site.Balancer)
 				}
@@ -109,7 +109,7 @@ func takenContextsOf(s *fsm.State, n *fsm.Node) (list []admin.Unrouted) {
 			if taken != nil {
 				slices.Sort(owners)
 				why := "shared.sites gives these requests to the balancer " + textfmt.Some(slices.Compact(owners), 3)
-				list = append(list, admin.Unrouted{Path: string(c.Path), Aliases: taken, Why: why})
+				list = append(list, api.Unrouted{Path: string(c.Path), Aliases: taken, Why: why})
 			}
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy/route"
@@ -115,14 +115,14 @@ func TestUnroutedContextsSayWhy(t *testing.T) {
 		balancer string
 		path     fsm.Path
 		aliases  []string
-		want     []admin.Unrouted
+		want     []api.Unrouted
 	}{
 		"within its site": {"api", "/api", []string{"localhost"}, nil},
 		"outside its site": {"api", "/shop", []string{"localhost"},
-			[]admin.Unrouted{{Path: "/shop", Aliases: []string{"localhost"}, Why: "no site of the balancer api routes to it"}}},
+			[]api.Unrouted{{Path: "/shop", Aliases: []string{"localhost"}, Why: "no site of the balancer api routes to it"}}},
 		"a free name": {"stage", "/shop", []string{"b.example"}, nil},
 		"taken names": {"stage", "/api", []string{"x.w.example", "a.example", "b.example", "y.w.example"},
-			[]admin.Unrouted{{Path: "/api", Aliases: []string{"x.w.example", "a.example", "y.w.example"}, Why: given + "api, prod"}}},
+			[]api.Unrouted{{Path: "/api", Aliases: []string{"x.w.example", "a.example", "y.w.example"}, Why: given + "api, prod"}}},
 	} {
 		s := withWorkerIn(t, withSites(t), c.balancer, c.path, c.aliases...)
 		w := WorkerOf(route.Compile(s, route.Options{}), s.Node("w1"), time.Unix(1, 0))
@@ -133,10 +133,10 @@ func TestUnroutedContextsSayWhy(t *testing.T) {
 func TestDeclaredHostIsRegisteredWhileItsBalancerHasAWorker(t *testing.T) {
 	s := statetest.MustApply(t, withSites(t), fsm.RememberHosts("a.example", "old.example", "x.w.example"))
 	table := route.Compile(withWorkerIn(t, s, "api", "/api", "localhost"), route.Options{})
-	prod, api := admin.HostSite{Path: "/", Balancer: "prod"}, admin.HostSite{Path: "/api", Balancer: "api", Workers: 1}
-	wantEqual(t, "hosts", HostsOf(table), admin.Hosts{
-		Hosts:      []admin.Host{{Name: "*.w.example"}, {Name: "a.example", Registered: true}, {Name: "old.example"}, {Name: "x.w.example"}},
-		Sites:      map[string][]admin.HostSite{"a.example": {prod, api}, "*.w.example": {prod}, "x.w.example": {prod}},
+	prod, ofAPI := api.HostSite{Path: "/", Balancer: "prod"}, api.HostSite{Path: "/api", Balancer: "api", Workers: 1}
+	wantEqual(t, "hosts", HostsOf(table), api.Hosts{
+		Hosts:      []api.Host{{Name: "*.w.example"}, {Name: "a.example", Registered: true}, {Name: "old.example"}, {Name: "x.w.example"}},
+		Sites:      map[string][]api.HostSite{"a.example": {prod, ofAPI}, "*.w.example": {prod}, "x.w.example": {prod}},
 		Replicated: true,
 	})
 	wantEqual(t, "vacant hosts", VacantHostsOf(table), []string{"old.example"})

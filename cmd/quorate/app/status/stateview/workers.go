@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/eligibility"
@@ -16,9 +17,9 @@ import (
 
 // WorkersOf lists the workers of a routing table in the format of GET /api/v1/workers. The "at"
 // argument is the requested time, which can be later than the state's last change.
-func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
+func WorkersOf(table *route.Table, index uint64, at time.Time) api.Workers {
 	s := table.State()
-	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
+	out := api.Workers{Index: index, Workers: []api.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
 	out.Outages = OutagesOf(s)
 	out.Rollouts = RolloutsOf(s)
 	out.LiveVersions = admin.LiveVersionsOf(s)
@@ -35,14 +36,14 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 }
 
 // WorkerOf describes a worker using the status and the local counters in a routing table.
-func WorkerOf(table *route.Table, n *fsm.Node, now time.Time) admin.Worker {
+func WorkerOf(table *route.Table, n *fsm.Node, now time.Time) api.Worker {
 	return WorkerWith(table, n, ContextsOf(table.State(), n), now)
 }
 
 // WorkerWith is like WorkerOf, but takes the precomputed result of ContextsOf, which it does not
 // modify.
-func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now time.Time) admin.Worker {
-	w := admin.Worker{
+func WorkerWith(table *route.Table, n *fsm.Node, contexts []api.Context, now time.Time) api.Worker {
+	w := api.Worker{
 		Route:        string(n.Route),
 		Balancer:     n.Config.Balancer,
 		HasSites:     table.State().ServesSites(n),
@@ -89,7 +90,7 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 
 // SetObstacles records the obstacles of the contexts of n in w, and whether the worker is available. It
 // copies w.Contexts before the first change, because that list can be cached.
-func SetObstacles(w *admin.Worker, n *fsm.Node, obstacles eligibility.Lookup) {
+func SetObstacles(w *api.Worker, n *fsm.Node, obstacles eligibility.Lookup) {
 	w.Usable = obstacles.AnyAvailable(n)
 	i, isCopied := 0, false
 	for _, v := range n.VHosts {
@@ -103,7 +104,7 @@ func SetObstacles(w *admin.Worker, n *fsm.Node, obstacles eligibility.Lookup) {
 			i++
 		}
 	}
-	first := slices.IndexFunc(w.Contexts, func(c admin.Context) bool { return c.Effective == fsm.Enabled.String() })
+	first := slices.IndexFunc(w.Contexts, func(c api.Context) bool { return c.Effective == fsm.Enabled.String() })
 	if !w.Usable && w.Status == route.StatusUp && first >= 0 {
 		w.Why = w.Contexts[first].Obstacles.WhyNot(eligibility.Obstacles.IsAvailable)
 		if h := w.Contexts[first].Health; h != nil && h.Standby {
@@ -113,19 +114,19 @@ func SetObstacles(w *admin.Worker, n *fsm.Node, obstacles eligibility.Lookup) {
 }
 
 // ContextsOf lists the applications of a worker, without in-flight request counts.
-func ContextsOf(s *fsm.State, n *fsm.Node) []admin.Context {
+func ContextsOf(s *fsm.State, n *fsm.Node) []api.Context {
 	many := 0
 	for i := range n.VHosts {
 		many += len(n.VHosts[i].Contexts)
 	}
-	list := make([]admin.Context, 0, many)
+	list := make([]api.Context, 0, many)
 	sitePaths := appid.SitePathsOf(s)
 	for _, v := range n.VHosts {
-		some := min(len(v.Aliases), admin.MostAliases)
+		some := min(len(v.Aliases), api.MostAliases)
 		host := appid.MainHost(s, v.Aliases, n.Route, n.Config.Host)
 		for i := range v.Contexts {
 			c := &v.Contexts[i]
-			list = append(list, admin.Context{
+			list = append(list, api.Context{
 				Aliases:   v.Aliases[:some],
 				More:      len(v.Aliases) - some,
 				Host:      host,
@@ -143,12 +144,12 @@ func ContextsOf(s *fsm.State, n *fsm.Node) []admin.Context {
 }
 
 // MissingOf lists a worker's rejected applications and aliases, grouped by the limit they exceed.
-func MissingOf(n *fsm.Node) (list []admin.Missing) {
+func MissingOf(n *fsm.Node) (list []api.Missing) {
 	for _, m := range n.Missing {
-		i := slices.IndexFunc(list, func(x admin.Missing) bool { return x.Limit == m.Limit.String() })
+		i := slices.IndexFunc(list, func(x api.Missing) bool { return x.Limit == m.Limit.String() })
 		if i < 0 {
 			i = len(list)
-			list = append(list, admin.Missing{Limit: m.Limit.String(), Since: time.UnixMilli(m.Since).UTC()})
+			list = append(list, api.Missing{Limit: m.Limit.String(), Since: time.UnixMilli(m.Since).UTC()})
 		}
 		list[i].Names = append(list[i].Names, m.Name())
 	}
@@ -157,7 +158,7 @@ func MissingOf(n *fsm.Node) (list []admin.Missing) {
 
 // HoldOfTarget returns the drain or hold of a worker, of its application, or of an application on all workers
 // if the route is "". It returns nil if there is none.
-func HoldOfTarget(s *fsm.State, r fsm.JVMRoute, id appid.ID) *admin.Hold {
+func HoldOfTarget(s *fsm.State, r fsm.JVMRoute, id appid.ID) *api.Hold {
 	i, n := s.EffectiveIntent(r), s.Node(r)
 	var matches []fsm.ContextHold
 	for _, c := range i.Contexts {
@@ -185,25 +186,25 @@ func HoldOfTarget(s *fsm.State, r fsm.JVMRoute, id appid.ID) *admin.Hold {
 }
 
 // HoldOf converts a drain or hold to its API form. It returns nil if there is none.
-func HoldOf(h fsm.Hold) *admin.Hold {
+func HoldOf(h fsm.Hold) *api.Hold {
 	if h.Mode == fsm.HoldNone {
 		return nil
 	}
-	return &admin.Hold{Mode: h.Mode.String(), By: h.By, Reason: h.Reason, Since: time.UnixMilli(h.Since).UTC(),
+	return &api.Hold{Mode: h.Mode.String(), By: h.By, Reason: h.Reason, Since: time.UnixMilli(h.Since).UTC(),
 		Idle: float64(h.Idle) / 1000, AllWorkers: h.All, ByRollout: h.IsByRollout()}
 }
 
 // weightOf returns the weight override of i in its API form, or nil if there is none.
-func weightOf(i *fsm.Intent) *admin.Weight {
+func weightOf(i *fsm.Intent) *api.Weight {
 	if i == nil || i.Weight == (fsm.Weight{}) {
 		return nil
 	}
-	return &admin.Weight{Percent: i.Weight.Percent, By: i.Weight.By, Reason: i.Weight.Reason, Since: time.UnixMilli(i.Weight.Since).UTC()}
+	return &api.Weight{Percent: i.Weight.Percent, By: i.Weight.By, Reason: i.Weight.Reason, Since: time.UnixMilli(i.Weight.Since).UTC()}
 }
 
 // WeightsOf returns all weight overrides, by route.
-func WeightsOf(s *fsm.State) map[string]*admin.Weight {
-	weights := map[string]*admin.Weight{}
+func WeightsOf(s *fsm.State) map[string]*api.Weight {
+	weights := map[string]*api.Weight{}
 	for _, i := range s.Intents() {
 		if w := weightOf(i); w != nil {
 			weights[string(i.Route)] = w
@@ -213,17 +214,17 @@ func WeightsOf(s *fsm.State) map[string]*admin.Weight {
 }
 
 // AwayWeightsOf returns the weight overrides of the workers that are not registered, by route.
-func AwayWeightsOf(s *fsm.State) map[string]*admin.Weight {
+func AwayWeightsOf(s *fsm.State) map[string]*api.Weight {
 	weights := WeightsOf(s)
-	maps.DeleteFunc(weights, func(route string, _ *admin.Weight) bool { return LiveNode(s, route) != nil })
+	maps.DeleteFunc(weights, func(route string, _ *api.Weight) bool { return LiveNode(s, route) != nil })
 	return weights
 }
 
 // ApplicationsOf lists the applications that operators drain or hold on all workers.
-func ApplicationsOf(s *fsm.State) (list []admin.Intent) {
+func ApplicationsOf(s *fsm.State) (list []api.Intent) {
 	for _, h := range s.AppHolds() {
 		allNames := appid.ListedSiteOf(s, &h).IncludesHost(s, h.Alias)
-		list = append(list, admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold), OtherNames: h.OtherNames(), ListedNames: allNames})
+		list = append(list, api.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold), OtherNames: h.OtherNames(), ListedNames: allNames})
 	}
 	return list
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/eligibility"
@@ -62,10 +62,10 @@ func TestWorkerListIncludesDeploymentsShortagesAndVacantHosts(t *testing.T) {
 		rolloutToGreen().Command(fsm.RolloutStart, fsm.Figures{}), roll.StartCommand(0))
 	s = statetest.MustApply(t, s, fsm.Command{Op: fsm.OpEnable, Route: "blue", Aliases: []string{"a.example"}, Contexts: []fsm.Path{"/shop"}})
 	got := WorkersOf(route.Compile(s, route.Options{}), 7, time.Unix(1, 0))
-	wantEqual(t, "rollouts", got.Rollouts, []admin.Rollout{RolloutOf(s, s.Rollout("/shop"), rollout.Progress{})})
-	wantEqual(t, "rolls", got.Rolls, []admin.Roll{RollOf(s, s.Roll("/wiki", ""), nil)})
+	wantEqual(t, "rollouts", got.Rollouts, []api.Rollout{RolloutOf(s, s.Rollout("/shop"), rollout.Progress{})})
+	wantEqual(t, "rolls", got.Rolls, []api.Roll{RollOf(s, s.Roll("/wiki", ""), nil)})
 	wantEqual(t, "vacant hosts", got.VacantHosts, []string{"old.example"})
-	wantEqual(t, "shortages", got.Shortages, []admin.Shortage{{Context: "/shop", Available: 1, MinWorkers: 2}})
+	wantEqual(t, "shortages", got.Shortages, []api.Shortage{{Context: "/shop", Available: 1, MinWorkers: 2}})
 	wantEqual(t, "green", got.Workers[1].Why, "a rollout gives the worker's version no new sessions")
 }
 
@@ -84,14 +84,14 @@ func TestObstaclesExplainWhyAWorkerThatIsUpIsUnavailable(t *testing.T) {
 	} {
 		n := c.state.Node("blue")
 		cached := ContextsOf(c.state, n)
-		got := admin.Worker{Status: c.status, Why: "unchanged", Contexts: cached}
+		got := api.Worker{Status: c.status, Why: "unchanged", Contexts: cached}
 		SetObstacles(&got, n, func(_ *fsm.VHost, k *fsm.Context) eligibility.Obstacles {
 			if k.Path == "/shop" {
 				return c.shop
 			}
 			return c.wiki
 		})
-		want := admin.Worker{Status: c.status, Why: c.why, Usable: c.wiki == 0, Contexts: ContextsOf(c.state, n)}
+		want := api.Worker{Status: c.status, Why: c.why, Usable: c.wiki == 0, Contexts: ContextsOf(c.state, n)}
 		wantEqual(t, "cached contexts", cached, want.Contexts)
 		want.Contexts[0].Obstacles, want.Contexts[1].Obstacles = c.shop, c.wiki
 		wantEqual(t, name, got, want)

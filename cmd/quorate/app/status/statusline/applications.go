@@ -3,14 +3,14 @@ package statusline
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // DescribeFailures explains in a clause why an application is failing or affected.
-func DescribeFailures(f *admin.FailingApplication) string {
+func DescribeFailures(f *api.FailingApplication) string {
 	text := fmt.Sprintf("%d of %d requests failed in the last minute", f.Errors, f.Requests)
 	if f.Errors == 0 {
 		text = "no unexpected failure in the last minute"
@@ -33,7 +33,7 @@ func DescribeFailures(f *admin.FailingApplication) string {
 	return text
 }
 
-func affectedNames(s *admin.Status) string {
+func affectedNames(s *api.Status) string {
 	var names []string
 	for _, f := range s.Workers.Affected {
 		names = append(names, f.Host+f.Context)

@@ -3,7 +3,7 @@ package statusline
 import (
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/outcome"
 )
@@ -11,7 +11,7 @@ import (
 func TestFailuresAreDescribedInAClause(t *testing.T) {
 	const some, none = "1 of 9 requests failed in the last minute", "no unexpected failure in the last minute"
 	abandoned := "; " + outcome.Abandoned.Meaning() + ", which is normal only for long polls"
-	for want, f := range map[string]admin.FailingApplication{
+	for want, f := range map[string]api.FailingApplication{
 		some: {Errors: 1, Requests: 9},
 		none: {Requests: 9},
 		some + " (background traffic is left out)":    {Errors: 1, Requests: 9, Primary: true},

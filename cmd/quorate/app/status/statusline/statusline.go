@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // WhyNotFormed lists the reasons why a replica has not joined a cluster yet, one per line.
-func WhyNotFormed(f *admin.Forming) (lines []string) {
+func WhyNotFormed(f *api.Forming) (lines []string) {
 	if f == nil {
 		return nil
 	}
@@ -36,18 +36,18 @@ var causes = map[string]string{
 }
 
 // HasClusterProblem reports whether a problem makes the cluster unsound.
-func HasClusterProblem(s *admin.Status) bool {
-	return slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return problem.Hinders(p.Code) })
+func HasClusterProblem(s *api.Status) bool {
+	return slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return problem.Hinders(p.Code) })
 }
 
-func failsClients(p admin.Problem) bool { return problem.For(p.Code, p.Cause).FailsClients() }
+func failsClients(p api.Problem) bool { return problem.For(p.Code, p.Cause).FailsClients() }
 
 // Clients derives the value of Status.Clients.
-func Clients(s *admin.Status) string {
+func Clients(s *api.Status) string {
 	switch {
 	case slices.ContainsFunc(s.Problems, failsClients):
 		return problem.ClientsFailing
-	case slices.ContainsFunc(s.Workers.Holds, func(h admin.Intent) bool { return h.Route == "" }):
+	case slices.ContainsFunc(s.Workers.Holds, func(h api.Intent) bool { return h.Route == "" }):
 		return problem.ClientsInMaintenance
 	case s.Workers.Usable == 0:
 		return problem.ClientsWithoutWorkers
@@ -66,10 +66,10 @@ var clientSentences = map[string]string{
 }
 
 // leadingProblem describes the problem of clients or applications with which the line begins, or returns "".
-func leadingProblem(s *admin.Status) string {
+func leadingProblem(s *api.Status) string {
 	i := slices.IndexFunc(s.Problems, failsClients)
 	if i < 0 {
-		i = slices.IndexFunc(s.Problems, func(p admin.Problem) bool { return problem.Of(p.Code).Degrades() && !problem.Hinders(p.Code) })
+		i = slices.IndexFunc(s.Problems, func(p api.Problem) bool { return problem.Of(p.Code).Degrades() && !problem.Hinders(p.Code) })
 	}
 	if i < 0 {
 		return ""
@@ -80,7 +80,7 @@ func leadingProblem(s *admin.Status) string {
 // Of returns the first line of `quorate status`, which says whether clients are being served and whether the
 // cluster is sound. If the "now" argument is the zero time, durations are omitted, so the line changes only
 // when the state does.
-func Of(s *admin.Status, now time.Time, c textfmt.Colour) string {
+func Of(s *api.Status, now time.Time, c textfmt.Colour) string {
 	state, rest := Parts(s, now)
 	clients := clientSentences[Clients(s)]
 	isClusterSound := state == healthy || state == standalone
@@ -117,7 +117,7 @@ const (
 )
 
 // Parts returns the state of the cluster, regardless of its clients, and the sentences that explain it.
-func Parts(s *admin.Status, now time.Time) (state, rest string) {
+func Parts(s *api.Status, now time.Time) (state, rest string) {
 	k := s.Cluster
 	leader := fmt.Sprintf(" Leader %s (term %d).", k.Leader, k.Term)
 	if k.LeaderSince != nil && !now.IsZero() {
@@ -129,7 +129,7 @@ func Parts(s *admin.Status, now time.Time) (state, rest string) {
 			reachable++
 		}
 	}
-	if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.Removed }) {
+	if slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Code == problem.Removed }) {
 		return removed, "this replica is no longer a member of the cluster."
 	}
 	count := fmt.Sprintf("%d/%s", reachable, textfmt.Plural(k.Voters, "voter", "voters"))

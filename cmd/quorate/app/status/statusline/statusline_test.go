@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 func TestFailingApplicationComesBeforeASoundCluster(t *testing.T) {
-	s := &admin.Status{Problems: []admin.Problem{{Code: problem.ApplicationFailing, Summary: "/shop is failing"}}}
+	s := &api.Status{Problems: []api.Problem{{Code: problem.ApplicationFailing, Summary: "/shop is failing"}}}
 	s.Cluster.ID, s.Cluster.Leader, s.Cluster.Term = "ours", "lb1", 2
 	const want = "Degraded: /shop is failing. Some clients are not being served. " +
 		"The cluster is sound: single replica, no redundancy."
@@ -40,13 +40,13 @@ func TestLineDescribesClientsAndCluster(t *testing.T) {
 		{"ours", "lb1", []string{problem.Removed}, colour.Red("Removed") + ": this replica is no longer a member of the cluster."},
 		{"", "", nil, colour.Red("No quorum") + ": this replica has not joined a cluster yet."},
 	} {
-		s := &admin.Status{
-			Cluster:  admin.Cluster{ID: c.id, Leader: c.leader, Term: 2, Voters: 1},
-			Replicas: []admin.Replica{{Voter: true, Reachable: true}},
-			Workers:  admin.WorkerSums{Usable: 1},
+		s := &api.Status{
+			Cluster:  api.Cluster{ID: c.id, Leader: c.leader, Term: 2, Voters: 1},
+			Replicas: []api.Replica{{Voter: true, Reachable: true}},
+			Workers:  api.WorkerSums{Usable: 1},
 		}
 		for _, code := range c.codes {
-			s.Problems = append(s.Problems, admin.Problem{Code: code, Replica: "lb1", Summary: code})
+			s.Problems = append(s.Problems, api.Problem{Code: code, Replica: "lb1", Summary: code})
 		}
 		if got := Of(s, time.Time{}, colour); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
@@ -55,8 +55,8 @@ func TestLineDescribesClientsAndCluster(t *testing.T) {
 }
 
 func TestAffectedApplicationIsNeverCalledHealthy(t *testing.T) {
-	s := &admin.Status{Cluster: admin.Cluster{ID: "a", Leader: "lb1"}}
-	s.Workers.Usable, s.Workers.Affected = 1, []admin.FailingApplication{{Context: "/shop"}}
+	s := &api.Status{Cluster: api.Cluster{ID: "a", Leader: "lb1"}}
+	s.Workers.Usable, s.Workers.Affected = 1, []api.FailingApplication{{Context: "/shop"}}
 	if got := Of(s, time.Time{}, false); !strings.HasPrefix(got, "Affected: /shop. Some clients may not have been served. The cluster is sound: ") {
 		t.Error(got)
 	}

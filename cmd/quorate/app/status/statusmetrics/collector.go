@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/admin"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -14,7 +15,7 @@ import (
 )
 
 // A Collector exports the status that it returns. The state is the current one.
-type Collector func() (admin.Status, *fsm.State)
+type Collector func() (api.Status, *fsm.State)
 
 var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by quorate status across all replicas, by code.", []string{"code"}, nil)
 
@@ -38,7 +39,7 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 }
 
 // collectProblems exports the number of problems for every problem code, including those with none.
-func collectProblems(ch chan<- prometheus.Metric, problems []admin.Problem) {
+func collectProblems(ch chan<- prometheus.Metric, problems []api.Problem) {
 	count := map[string]int{}
 	for _, k := range problem.All() {
 		count[k.Code] = 0
@@ -54,7 +55,7 @@ func collectProblems(ch chan<- prometheus.Metric, problems []admin.Problem) {
 var affectedDesc = prometheus.NewDesc("quorate_application_affected", "1 for each application that quorate status reports as affected, which is neither fine nor failing.",
 	[]string{"context", "host"}, nil)
 
-func collectAffected(ch chan<- prometheus.Metric, list []admin.FailingApplication) {
+func collectAffected(ch chan<- prometheus.Metric, list []api.FailingApplication) {
 	for _, f := range list[:min(len(list), maxOutageSeries)] {
 		// NewConstMetric fails for a name that is not valid UTF-8.
 		if m, err := prometheus.NewConstMetric(affectedDesc, prometheus.GaugeValue, 1, f.Context, f.Host); err == nil {
@@ -70,7 +71,7 @@ var siteOutageDesc = prometheus.NewDesc("quorate_application_outage", "1 for an 
 	[]string{"context", "host"}, nil)
 
 // collectSiteOutages exports one series per application.
-func collectSiteOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
+func collectSiteOutages(ch chan<- prometheus.Metric, outages []api.Outage) {
 	seen := map[[2]string]bool{} // several balancers can have the application
 	for _, o := range outages {
 		labels := [2]string{strings.ToValidUTF8(o.Context, "?"), strings.ToValidUTF8(o.Host, "?")}
@@ -99,8 +100,8 @@ func collectApplicationProblems(ch chan<- prometheus.Metric, byCode map[string][
 const maxOutageSeries = 100
 
 // collectOutages exports one series per context path. The outages must be sorted by path.
-func collectOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
-	outages = slices.CompactFunc(slices.Clone(outages), func(a, b admin.Outage) bool { return a.Context == b.Context })
+func collectOutages(ch chan<- prometheus.Metric, outages []api.Outage) {
+	outages = slices.CompactFunc(slices.Clone(outages), func(a, b api.Outage) bool { return a.Context == b.Context })
 	for _, o := range outages[:min(len(outages), maxOutageSeries)] {
 		// NewConstMetric fails for a path that is not valid UTF-8, which quorate_problems still counts.
 		if m, err := prometheus.NewConstMetric(outageDesc, prometheus.GaugeValue, 1, o.Context); err == nil {
@@ -112,7 +113,7 @@ func collectOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
 var rolloutDesc = prometheus.NewDesc("quorate_rollout_percent", "The new version's share of new sessions in each rollout, by state: running, paused, complete or rolled_back.",
 	[]string{"context", "host", "balancer", "state"}, nil)
 
-func collectRollouts(ch chan<- prometheus.Metric, rollouts []admin.Rollout) {
+func collectRollouts(ch chan<- prometheus.Metric, rollouts []api.Rollout) {
 	for _, r := range rollouts {
 		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Share()), strings.ToValidUTF8(r.Context, "?"), strings.ToValidUTF8(r.Alias, "?"),
 			strings.ToValidUTF8(r.Balancer, "?"), r.State)

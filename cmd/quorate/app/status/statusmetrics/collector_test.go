@@ -8,14 +8,15 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/admin"
+
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/test/metrictest"
 )
 
 func TestOutagesAreExportedByPathAndBySite(t *testing.T) {
-	outages := []admin.Outage{
+	outages := []api.Outage{
 		{Context: "/", Host: "git.example", Balancer: "blue"},
 		{Context: "/", Host: "git.example", Balancer: "green"},
 		{Context: "/", Host: "sso.example"},
@@ -28,9 +29,9 @@ func TestOutagesAreExportedByPathAndBySite(t *testing.T) {
 }
 
 func TestOutageSeriesAreBounded(t *testing.T) {
-	var outages []admin.Outage
+	var outages []api.Outage
 	for i := range maxOutageSeries + 1 {
-		outages = append(outages, admin.Outage{Context: fmt.Sprint("/", i)})
+		outages = append(outages, api.Outage{Context: fmt.Sprint("/", i)})
 	}
 	got := metrictest.Series(t, func(ch chan<- prometheus.Metric) { collectSiteOutages(ch, outages) })
 	wantEqual(t, len(got), maxOutageSeries)
@@ -39,27 +40,27 @@ func TestOutageSeriesAreBounded(t *testing.T) {
 func TestProblemsAndRolloutsAreExportedByApplication(t *testing.T) {
 	got := metrictest.Series(t, func(ch chan<- prometheus.Metric) {
 		collectApplicationProblems(ch, map[string][]appid.ID{"failing": {{Host: "a", Path: "/shop"}, {Path: "/\xff"}}})
-		collectRollouts(ch, []admin.Rollout{{Context: "/shop", Alias: "a", Balancer: "staging", State: "paused", Percent: 25}})
+		collectRollouts(ch, []api.Rollout{{Context: "/shop", Alias: "a", Balancer: "staging", State: "paused", Percent: 25}})
 	})
 	wantEqual(t, got, []string{"quorate_application_problems failing /shop a 1", "quorate_rollout_percent staging /shop a paused 25"})
 }
 
 func TestAffectedApplicationIsExportedWithoutAProblem(t *testing.T) {
-	var status admin.Status
-	status.Workers.Affected = []admin.FailingApplication{{Context: "/shop", Host: "a"}, {Context: "/\xff"}}
-	got := metrictest.Series(t, Collector(func() (admin.Status, *fsm.State) { return status, fsm.New() }).Collect)
+	var status api.Status
+	status.Workers.Affected = []api.FailingApplication{{Context: "/shop", Host: "a"}, {Context: "/\xff"}}
+	got := metrictest.Series(t, Collector(func() (api.Status, *fsm.State) { return status, fsm.New() }).Collect)
 	got = slices.DeleteFunc(got, func(series string) bool { return strings.HasSuffix(series, " 0") })
 	wantEqual(t, got, []string{"quorate_application_affected /shop a 1"})
 }
 
 // A pedantic registry refuses a metric that the collector has not described.
 func TestEveryMetricIsDescribed(t *testing.T) {
-	var status admin.Status
-	status.Problems = []admin.Problem{{Code: "example"}, {Code: "example"}}
-	status.Rollouts = []admin.Rollout{{Context: "/shop"}}
-	status.Workers.Affected = []admin.FailingApplication{{Context: "/shop"}}
-	status.Workers.Outages = []admin.Outage{{Context: "/api"}}
-	collector := Collector(func() (admin.Status, *fsm.State) { return status, fsm.New() })
+	var status api.Status
+	status.Problems = []api.Problem{{Code: "example"}, {Code: "example"}}
+	status.Rollouts = []api.Rollout{{Context: "/shop"}}
+	status.Workers.Affected = []api.FailingApplication{{Context: "/shop"}}
+	status.Workers.Outages = []api.Outage{{Context: "/api"}}
+	collector := Collector(func() (api.Status, *fsm.State) { return status, fsm.New() })
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collector)
 	if _, err := registry.Gather(); err != nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/certfile"
@@ -54,7 +54,7 @@ func DescribeExpiry(end, now time.Time) string {
 }
 
 // DescribeFiles lists the certificates that have been loaded from files.
-func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
+func (c *Certificates) DescribeFiles(now time.Time) (list []api.Certificate) {
 	chains := c.CurrentChains()
 	for _, file := range slices.Sorted(maps.Keys(chains)) {
 		list = append(list, describeChain(file, chains[file], now))
@@ -67,9 +67,9 @@ func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
 	return list
 }
 
-func describeChain(file string, chain certfile.Summary, now time.Time) admin.Certificate {
+func describeChain(file string, chain certfile.Summary, now time.Time) api.Certificate {
 	leaf := chain.Leaf
-	x := admin.Certificate{Names: slices.Clone(leaf.DNSNames), Source: admin.CertificateFromFile, File: file, State: admin.CertificateValid}
+	x := api.Certificate{Names: slices.Clone(leaf.DNSNames), Source: api.CertificateFromFile, File: file, State: api.CertificateValid}
 	for _, ip := range leaf.IPAddresses {
 		x.Names = append(x.Names, ip.String())
 	}
@@ -77,9 +77,9 @@ func describeChain(file string, chain certfile.Summary, now time.Time) admin.Cer
 		x.Names = []string{leaf.Subject.String()}
 	}
 	if now.After(chain.NotAfter) {
-		x.State = admin.CertificateExpired
+		x.State = api.CertificateExpired
 	} else if chain.IsExpiring(now) {
-		x.State = admin.CertificateExpiring
+		x.State = api.CertificateExpiring
 	}
 	stateview.SetCertificateDetails(&x, chain)
 	return x

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"fmt"
@@ -26,7 +26,7 @@ func TestAdviceNamesTheHoldThatKeepsAnApplicationFromServing(t *testing.T) {
 
 func TestProblemIsMatchedWithItsUnavailableApplication(t *testing.T) {
 	sums := WorkerSums{Unavailable: []Unavailable{{Context: "/shop", Hosts: []string{"a.example"}}, {Context: "/api"}}}
-	shop, api := &sums.Unavailable[0], &sums.Unavailable[1]
+	shop, backend := &sums.Unavailable[0], &sums.Unavailable[1]
 	const code = problem.NoUsableWorker
 	for p, want := range map[Problem]*Unavailable{
 		{Code: code, Context: "/shop"}:                     shop,
@@ -34,7 +34,7 @@ func TestProblemIsMatchedWithItsUnavailableApplication(t *testing.T) {
 		{Code: code, Context: "/shop", Alias: "b.example"}: nil,
 		{Code: code, Context: "/shop", Host: "b.example"}:  nil,
 		{Code: code, Context: "/shop", Replica: "lb2"}:     nil,
-		{Code: code, Context: "/api", Alias: "b.example"}:  api,
+		{Code: code, Context: "/api", Alias: "b.example"}:  backend,
 		{Code: problem.FewWorkers, Context: "/shop"}:       nil,
 	} {
 		wantEqual(t, fmt.Sprint(p), sums.unavailableFor(p), want)

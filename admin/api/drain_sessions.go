@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"fmt"
@@ -27,7 +27,7 @@ func (s *DrainSessions) String() string {
 	if s.Partial {
 		partial = "; partial count"
 	}
-	return fmt.Sprintf("%s seen within the session timeout (%s%s)", count, textfmt.Duration(secondsToDuration(s.Timeout)), partial)
+	return fmt.Sprintf("%s seen within the session timeout (%s%s)", count, textfmt.Duration(Seconds(s.Timeout)), partial)
 }
 
 // assumedSessionTimeout applies to an application that has sessions, but no session_timeout. It is the default of
@@ -46,7 +46,7 @@ func (h *Hold) StoredIdle() (idle time.Duration, isStored bool) {
 	if h.Idle <= NoIdle {
 		return 0, true
 	}
-	return secondsToDuration(h.Idle), true
+	return Seconds(h.Idle), true
 }
 
 // RequiredIdle returns the time without requests after which the drain is complete.
@@ -73,7 +73,7 @@ func (d Drain) DefaultIdle() time.Duration {
 // sessionTimeout returns the longest session timeout of the applications, or 0 if none has sessions.
 func (d Drain) sessionTimeout() (longest time.Duration, isAssumed bool) {
 	if d.Sessions != nil {
-		longest = secondsToDuration(d.Sessions.Timeout)
+		longest = Seconds(d.Sessions.Timeout)
 	}
 	if len(d.UntimedSessions) > 0 && longest < assumedSessionTimeout {
 		return assumedSessionTimeout, true
@@ -101,7 +101,7 @@ func (d Drain) IdleReason() string {
 // returns "" if none can.
 func (d Drain) SessionWarning(idle time.Duration) string {
 	timeout, isAssumed := d.sessionTimeout()
-	if max(idle, secondsToDuration(d.Idle)) >= timeout {
+	if max(idle, Seconds(d.Idle)) >= timeout {
 		return ""
 	}
 	name := "session_timeout"
