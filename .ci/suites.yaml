@@ -226,6 +226,7 @@ changes:
       - cmd/quorate/app/sharedsettings
       - cmd/quorate/app/status/statusline
       - cmd/quorate/app/tls/tlstickets
+      - internal/acmerecord
       - internal/allowdir
       - internal/certfile
       - internal/hostport

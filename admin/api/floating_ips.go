@@ -33,6 +33,8 @@ type FloatingIPReplica struct {
 	Eligible  bool   `json:"eligible"`           // the replica can take the address
 	Problem   string `json:"problem,omitempty"`  // why the address is unusable on its host
 	Conflict  string `json:"conflict,omitempty"` // the MAC address of another host that uses the address
+
+	IsConfiguredOnHost bool `json:"-"` // the problem is that the network configuration of the host has the address
 }
 
 // Standby returns the names of the replicas that can take over the address.

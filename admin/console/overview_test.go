@@ -42,7 +42,7 @@ func TestOverviewListsDisabledApplications(t *testing.T) {
 			obstacles := eligibility.Stopped.If(status == "STOPPED") | eligibility.Disabled.If(status == "DISABLED")
 			return api.Context{Path: path, Effective: status, Obstacles: obstacles}
 		}
-		return api.Worker{Route: route, Contexts: []api.Context{on("/shop", shop), on("/api", backend)}, Status: "up", Usable: api == enabled}
+		return api.Worker{Route: route, Contexts: []api.Context{on("/shop", shop), on("/api", backend)}, Status: "up", Usable: backend == enabled}
 	}
 	list := []api.Worker{offers("app-1", "STOPPED", "DISABLED"), offers("app-2", "DISABLED", "ENABLED")}
 	down := []api.Unavailable{{Context: "/shop", Workers: []string{"app-1", "app-2"}}}

@@ -207,3 +207,11 @@ func AndMore(first []string, more int) string {
 	}
 	return text
 }
+
+// Expiry returns a phrase such as "expires in 3d" or "expired 2h ago".
+func Expiry(end, now time.Time) string {
+	if end.Before(now) {
+		return "expired " + Duration(now.Sub(end)) + " ago"
+	}
+	return "expires in " + Duration(end.Sub(now))
+}

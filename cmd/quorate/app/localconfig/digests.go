@@ -29,13 +29,6 @@ var comparedSettings = []string{
 	"upstream.tls.min_version", "upstream.upgrade", "upstream.health", healthHeadersKey, "upstream.forwarded",
 }
 
-// The files whose contents are compared.
-const (
-	adminTokensKey = "admin.tokens_file"
-	mcmpTokensKey  = "mcmp.tokens_file"
-	ajpSecretKey   = "upstream.ajp.secret_file"
-)
-
 // healthHeadersKey is the only compared setting whose value can be confidential.
 const healthHeadersKey = "upstream.health_headers"
 
@@ -50,12 +43,12 @@ type Digests struct {
 // credentials. It must not be called concurrently with itself.
 func (l *Digests) Update(cfg *config.Config, read *Credentials) {
 	if l.contents == nil {
-		l.contents = map[string]string{adminTokensKey: "", mcmpTokensKey: ""}
+		l.contents = map[string]string{config.AdminTokensKey: "", config.McmpTokensKey: ""}
 	}
 	if len(read.Secrets) > 0 {
 		l.secret = &read.Secrets[0]
 	}
-	if read.Taken[adminTokensKey] {
+	if read.Taken[config.AdminTokensKey] {
 		var lines []string
 		for _, t := range read.Admin {
 			line := t.Name + " " + t.Role + " " + l.ifKeyed(hex.EncodeToString(t.Hash[:]))
@@ -64,23 +57,23 @@ func (l *Digests) Update(cfg *config.Config, read *Credentials) {
 			}
 			lines = append(lines, line)
 		}
-		l.contents[adminTokensKey] = joinAsSet(lines)
+		l.contents[config.AdminTokensKey] = joinAsSet(lines)
 	}
-	if read.Taken[mcmpTokensKey] {
+	if read.Taken[config.McmpTokensKey] {
 		tokens := joinAsSet(read.MCMP)
-		l.contents[mcmpTokensKey] = strconv.Itoa(strings.Count(tokens, "\n")+1) + " " + l.ifKeyed(tokens) + boundBalancers(read.MCMP)
+		l.contents[config.McmpTokensKey] = strconv.Itoa(strings.Count(tokens, "\n")+1) + " " + l.ifKeyed(tokens) + boundBalancers(read.MCMP)
 	}
 	if secret, err := ajpSecret(cfg); err == nil {
-		l.contents[ajpSecretKey] = strconv.FormatBool(secret != "") + " " + l.ifKeyed(secret)
+		l.contents[config.AjpSecretKey] = strconv.FormatBool(secret != "") + " " + l.ifKeyed(secret)
 	}
 	values := cfg.Values(comparedSettings...)
 	values[healthHeadersKey] = l.ifKeyed(values[healthHeadersKey])
 	maps.Copy(values, l.contents)
 	if len(cfg.Traffic.Listeners) == 0 {
-		maps.DeleteFunc(values, func(key, _ string) bool { return key != adminTokensKey && key != mcmpTokensKey })
+		maps.DeleteFunc(values, func(key, _ string) bool { return key != config.AdminTokensKey && key != config.McmpTokensKey })
 	}
 	if len(cfg.MCMP.Listeners) == 0 {
-		delete(values, mcmpTokensKey)
+		delete(values, config.McmpTokensKey)
 	}
 	digests := raftnode.Digests{ByKey: values}
 	var macKey []byte
@@ -122,9 +115,3 @@ func joinAsSet(lines []string) string {
 
 // Published returns the digests from the last call of Update. It is safe for concurrent use.
 func (l *Digests) Published() *raftnode.Digests { return l.published.Load() }
-
-// HasCredentials reports whether the digest with the given key covers the contents of a token or
-// secret file, and not a setting.
-func HasCredentials(key string) bool {
-	return key == adminTokensKey || key == mcmpTokensKey || key == ajpSecretKey
-}

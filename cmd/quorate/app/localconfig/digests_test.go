@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
 )
 
 func TestComparedSettingsExist(t *testing.T) {
@@ -24,7 +25,7 @@ func TestComparedSettingsExist(t *testing.T) {
 func TestUnkeyedDigestsOmitSecrets(t *testing.T) {
 	digests := func(name, token string) map[string]string {
 		var l Digests
-		l.Update(loadConfig(t, healthHeadersKey+".Authorization="+token), &Credentials{Taken: map[string]bool{adminTokensKey: true, mcmpTokensKey: true},
+		l.Update(loadConfig(t, healthHeadersKey+".Authorization="+token), &Credentials{Taken: map[string]bool{config.AdminTokensKey: true, config.McmpTokensKey: true},
 			Admin: []admin.Token{{Name: name, Hash: sha256.Sum256([]byte(token))}}, MCMP: []string{token}})
 		return l.Published().ByKey
 	}
@@ -50,7 +51,7 @@ func TestKeyedDigestsCoverEachCredential(t *testing.T) {
 		}
 		return l.Published().ByKey
 	}
-	edits := map[string]string{adminTokensKey: fmt.Sprintf("ops view %064x", 5), mcmpTokensKey: "one\nthree", ajpSecretKey: "other"}
+	edits := map[string]string{config.AdminTokensKey: fmt.Sprintf("ops view %064x", 5), config.McmpTokensKey: "one\nthree", config.AjpSecretKey: "other"}
 	for edited, text := range edits {
 		before := digests()
 		writeFile(t, edited, text)
@@ -61,17 +62,17 @@ func TestKeyedDigestsCoverEachCredential(t *testing.T) {
 		}
 	}
 	for key := range digests() {
-		if _, want := edits[key]; HasCredentials(key) != want {
+		if _, want := edits[key]; config.IsCredentialsKey(key) != want {
 			t.Errorf("HasCredentials(%s) is not %t", key, want)
 		}
 	}
 
 	c.Traffic.Listeners = nil
-	if got := slices.Sorted(maps.Keys(digests())); !slices.Equal(got, []string{adminTokensKey, mcmpTokensKey}) {
+	if got := slices.Sorted(maps.Keys(digests())); !slices.Equal(got, []string{config.AdminTokensKey, config.McmpTokensKey}) {
 		t.Errorf("without traffic listeners: %q", got)
 	}
 	c.MCMP.Listeners = nil
-	if got := slices.Sorted(maps.Keys(digests())); !slices.Equal(got, []string{adminTokensKey}) {
+	if got := slices.Sorted(maps.Keys(digests())); !slices.Equal(got, []string{config.AdminTokensKey}) {
 		t.Errorf("without any listeners: %q", got)
 	}
 }
@@ -92,7 +93,7 @@ func TestDigestsCoverTheBindingsOfTokens(t *testing.T) {
 			}
 			var l Digests
 			l.Update(c, &read)
-			return l.Published().ByKey[mcmpTokensKey]
+			return l.Published().ByKey[config.McmpTokensKey]
 		}
 		bound := digest("one balancer=shop")
 		for text, wantSame := range map[string]bool{"one\t balancer=Shop": true, "one": false, "one balancer=blog": false, "two balancer=shop": !isKeyed} {
@@ -107,8 +108,8 @@ func TestDigestsCoverTheBalancerOfADeployToken(t *testing.T) {
 	digest := func(balancer string) string {
 		var l Digests
 		token := admin.Token{Name: "ci", Role: "deploy", Balancer: balancer}
-		l.Update(loadConfig(t), &Credentials{Taken: map[string]bool{adminTokensKey: true}, Admin: []admin.Token{token}})
-		return l.Published().ByKey[adminTokensKey]
+		l.Update(loadConfig(t), &Credentials{Taken: map[string]bool{config.AdminTokensKey: true}, Admin: []admin.Token{token}})
+		return l.Published().ByKey[config.AdminTokensKey]
 	}
 	if digest("shop") == digest("billing") {
 		t.Error("the digest does not depend on the balancer")

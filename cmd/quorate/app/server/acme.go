@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -61,10 +62,10 @@ func (s *Server) openACME() error {
 func (s *Server) acmeReport() raftnode.ACMEReport {
 	report := raftnode.ACMEReport{SecretIDs: s.acme.store.Keyring().IDs(), HasDNSProvider: s.latestCfg.Load().ACME.DNS != nil}
 	if slices.ContainsFunc(s.cfg.Traffic.Listeners, func(l config.TrafficListener) bool { return l.TLS == nil && !l.IsTCP() }) {
-		report.Challenges = append(report.Challenges, autotls.HTTP01)
+		report.Challenges = append(report.Challenges, acmerecord.HTTP01)
 	}
 	if s.cfg.ServesACME() {
-		report.Challenges = append(report.Challenges, autotls.TLSALPN01)
+		report.Challenges = append(report.Challenges, acmerecord.TLSALPN01)
 	}
 	return report
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
@@ -65,9 +66,9 @@ func (s *Server) statusInput() *clusterstatus.Input {
 		Hints:        s.gossipHints(),
 		LastChange:   s.lastChange.Load(),
 		Queues:       s.concurrency.Usage(),
-		FloatingIPs:  s.floating.Statuses(),
 		Traffic:      s.proxy.Stats(),
 	}
+	in.FloatingIPs = floatingip.Describe(in.State, s.floating.Statuses())
 	if s.gossip != nil {
 		in.SilentSeeds = s.gossip.SilentSeeds()
 	}

@@ -91,7 +91,7 @@ func problemCases(t *testing.T) []problemCase {
 	addressAtPeer := func(s floatingip.AddressStatus) func(*Input) {
 		s.Address = floatingAddress
 		return func(in *Input) {
-			in.FloatingIPs = []floatingip.Status{{Name: "lb2", Addresses: []floatingip.AddressStatus{s}}}
+			in.FloatingIPs = floatingip.Describe(in.State, []floatingip.Status{{Name: "lb2", Addresses: []floatingip.AddressStatus{s}}})
 		}
 	}
 	failedOrder := func(notAfter *time.Time) func(*Input) {

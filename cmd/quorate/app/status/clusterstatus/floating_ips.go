@@ -6,48 +6,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 )
-
-// describeFloatingIPs combines the recorded holders with what the replicas report.
-func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []api.FloatingIP {
-	list := stateview.FloatingIPsOf(state)
-	for i := range list {
-		f := &list[i]
-		f.Holder = ""
-		holders := 0
-		var moving, conflict bool
-		for _, replica := range statuses {
-			s := replica.Address(f.Address)
-			f.Replicas = append(f.Replicas, api.FloatingIPReplica{Name: replica.Name, Interface: s.Interface, Holds: s.Holds,
-				Eligible: s.Eligible, Problem: s.Problem, Conflict: s.Conflict})
-			if s.Holds {
-				f.Holder = replica.Name
-				holders++
-			}
-			if s.Draining || s.HandedTo != "" {
-				moving = true
-			}
-			if s.Conflict != "" || floatingip.IsConfiguredOnHost(s.Problem) {
-				conflict = true
-			}
-		}
-		switch {
-		case holders > 1 || conflict:
-			f.State = api.FloatingIPConflict
-		case moving:
-			f.State = api.FloatingIPMoving
-		case holders == 0:
-			f.State = api.FloatingIPUnassigned
-		default:
-			f.State = api.FloatingIPActive
-		}
-	}
-	return list
-}
 
 // floatingIPProblems reports the addresses that have no holder or several users, and the replicas that
 // cannot take over.
@@ -71,7 +31,7 @@ func floatingIPProblems(a *analysis) (problems []api.Problem) {
 			if r.Problem != "" && servesTraffic(r.Name) {
 				report(problem.FloatingIPUnusable, r.Name, "cannot hold the floating IP "+f.Address+": "+r.Problem)
 			}
-			if floatingip.IsConfiguredOnHost(r.Problem) {
+			if r.IsConfiguredOnHost {
 				report(problem.FloatingIPConflict, r.Name, "has the floating IP "+f.Address+" in its host's own network configuration")
 			} else if r.Conflict != "" {
 				report(problem.FloatingIPConflict, "", "the floating IP "+f.Address+" is used by another host (MAC address "+r.Conflict+")")

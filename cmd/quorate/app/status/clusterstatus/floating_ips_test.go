@@ -49,7 +49,7 @@ func TestFloatingIPStatus(t *testing.T) {
 		x.lb1.Address, x.lb2.Address = floatingAddress, floatingAddress
 		s := api.Status{
 			Replicas:    []api.Replica{{Name: "lb1", Addresses: api.Addresses{Traffic: []string{"[::]:80"}}}, {Name: "lb2"}},
-			FloatingIPs: describeFloatingIPs(state, []floatingip.Status{{Name: "lb1", Addresses: []status{x.lb1}}, {Name: "lb2", Addresses: []status{x.lb2}}}),
+			FloatingIPs: floatingip.Describe(state, []floatingip.Status{{Name: "lb1", Addresses: []status{x.lb1}}, {Name: "lb2", Addresses: []status{x.lb2}}}),
 		}
 		got := []string{s.FloatingIPs[0].State}
 		for _, p := range floatingIPProblems(&analysis{Input: &Input{State: state}, status: &s}) {
@@ -87,7 +87,7 @@ func TestEachReplicaThatCannotHoldAnAddressIsReported(t *testing.T) {
 
 func TestRecordedHolderCountsOnlyIfItReportsTheAddress(t *testing.T) {
 	state := floatingState(t, fsm.FloatingIP{Address: floatingAddress}.AssignCommand("lb2"))
-	wantEqual(t, "holder", describeFloatingIPs(state, nil)[0].Holder, "")
+	wantEqual(t, "holder", floatingip.Describe(state, nil)[0].Holder, "")
 }
 
 func TestOnlyARegisteredWorkerWithTheFloatingIPIsAProblem(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
@@ -39,7 +38,7 @@ type Input struct {
 	Rollouts     []api.Rollout
 	Rolls        []api.Roll
 	Queues       []overload.Usage // of this replica
-	FloatingIPs  []floatingip.Status
+	FloatingIPs  []api.FloatingIP
 	Certificates []api.Certificate
 	Traffic      proxy.Stats
 }

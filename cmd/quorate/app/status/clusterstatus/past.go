@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
-	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -41,7 +41,7 @@ func BuildPast(in *PastInput) api.Status {
 		Replica:      api.Self{ID: in.Self.ID, Name: in.Self.Name, AppliedIndex: in.Moment.Index, StateHash: state.Hash().String()},
 		Replicas:     []api.Replica{},
 		FloatingIPs:  stateview.FloatingIPsOf(state),
-		Certificates: stateview.CertificatesOf(state, time.UnixMilli(state.Time()), autotls.Summarize),
+		Certificates: stateview.CertificatesOf(state, time.UnixMilli(state.Time()), acmerecord.Summarize),
 		Rollouts:     stateview.RolloutsOf(state),
 		Rolls:        stateview.RollsOf(state),
 		LiveVersions: admin.LiveVersionsOf(state),

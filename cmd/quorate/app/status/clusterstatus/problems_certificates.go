@@ -7,8 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
-	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -45,7 +44,7 @@ func orderProblems(a *analysis) []api.Problem {
 		}
 		p := api.Problem{Code: problem.ACMENoCertificate, Alias: c.Names[0], Detail: c.Names[0] + " has no certificate"}
 		if c.NotAfter != nil {
-			p.Detail = "the certificate of " + c.Names[0] + " " + listenertls.DescribeExpiry(*c.NotAfter, a.Now)
+			p.Detail = "the certificate of " + c.Names[0] + " " + textfmt.Expiry(*c.NotAfter, a.Now)
 			p.Since = *c.NotAfter
 		}
 		if c.State == api.CertificateExpired && !hasValidFile(a.Certificates, p.Alias) {
@@ -104,12 +103,12 @@ func servingProblems(a *analysis) (problems []api.Problem) {
 	}
 	served := false
 	for _, m := range a.Members {
-		serves := slices.Contains(m.Report.ACME.Challenges, autotls.TLSALPN01)
+		serves := slices.Contains(m.Report.ACME.Challenges, acmerecord.TLSALPN01)
 		served = served || serves || !m.Reachable
 		var hosts []string
 		for _, r := range a.State.ACMERecords() {
 			needsKey := serves && m.Reachable && r.Chain != ""
-			if needsKey && !slices.Contains(m.Report.ACME.SecretIDs, autotls.SecretID(r.Key)) {
+			if needsKey && !slices.Contains(m.Report.ACME.SecretIDs, acmerecord.SecretID(r.Key)) {
 				hosts = append(hosts, r.Host)
 			}
 		}
@@ -132,7 +131,7 @@ func expiryProblems(a *analysis) []api.Problem {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.Certificates)) {
 			end := m.Report.Certificates[file]
 			since := m.Report.ExpiringSince[file]
-			p := api.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: since}
+			p := api.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + textfmt.Expiry(end, a.Now), Since: since}
 			if end.Before(a.Now) && m.Reachable {
 				p.Cause = problem.CauseExpired
 				p.Summary = "the certificate " + file + " of " + m.Name + " has expired"
@@ -147,7 +146,7 @@ func expiryProblems(a *analysis) []api.Problem {
 func crlProblems(a *analysis) (problems []api.Problem) {
 	for _, m := range a.Members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.CRLs)) {
-			p := api.Problem{Code: problem.CRLExpires, Replica: m.Name, Detail: "CRL " + file + " " + listenertls.DescribeExpiry(m.Report.CRLs[file], a.Now)}
+			p := api.Problem{Code: problem.CRLExpires, Replica: m.Name, Detail: "CRL " + file + " " + textfmt.Expiry(m.Report.CRLs[file], a.Now)}
 			if end := m.Report.CRLs[file]; end.Before(a.Now) {
 				p.Since = end
 			}

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -68,7 +68,7 @@ func TestReplicaThatServesCertificatesNeedsTheirSecret(t *testing.T) {
 	state := shop.settings(withACMEHost).then(account.WriteCommand("")).then(issued.WriteCommand("")).state(t)
 	serving := func(secret string, isReachable bool) raftnode.Member {
 		m := raftnode.Member{Name: "lb1", Reachable: isReachable}
-		m.Report.ACME.Challenges, m.Report.ACME.SecretIDs = []string{autotls.TLSALPN01}, []string{secret}
+		m.Report.ACME.Challenges, m.Report.ACME.SecretIDs = []string{acmerecord.TLSALPN01}, []string{secret}
 		return m
 	}
 	problemsWith := func(m raftnode.Member) []api.Problem {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
+	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -57,7 +57,7 @@ func localDriftProblems(a *analysis) (problems []api.Problem) {
 		}
 		slices.SortFunc(groups, textfmt.Natural)
 		p := api.Problem{Code: problem.SettingsDiffer, Detail: s.key + " differs between " + strings.Join(groups, " and ")}
-		if localconfig.HasCredentials(s.key) {
+		if config.IsCredentialsKey(s.key) {
 			p.Code, p.Detail = problem.TokensDiffer, "the content of "+p.Detail
 		}
 		problems = append(problems, p)

@@ -41,7 +41,7 @@ func analyze(in *Input) *analysis {
 		Replicas:     []api.Replica{},
 		Notices:      slices.Concat(upgradeNotices(in.State, in.Members), unpublishedNotices(in.Members)),
 		LastChange:   in.LastChange,
-		FloatingIPs:  describeFloatingIPs(in.State, in.FloatingIPs),
+		FloatingIPs:  in.FloatingIPs,
 		Certificates: in.Certificates,
 		Rollouts:     in.Rollouts,
 		LiveVersions: admin.LiveVersionsOf(in.State),

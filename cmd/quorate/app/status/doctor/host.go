@@ -259,9 +259,9 @@ func (x *report) checkCRLs(crls map[string]*clientca.CRL) {
 	now := time.Now()
 	for _, file := range slices.Sorted(maps.Keys(crls)) {
 		if l := crls[file]; listenertls.IsOverdue(l, now) {
-			x.fail("CRL "+file, "%s. %s", listenertls.DescribeExpiry(l.NextUpdate, now), problem.Of(problem.CRLExpires).Advice(true))
+			x.fail("CRL "+file, "%s. %s", textfmt.Expiry(l.NextUpdate, now), problem.Of(problem.CRLExpires).Advice(true))
 		} else {
-			x.ok("CRL "+file, "%s", listenertls.DescribeExpiry(l.NextUpdate, now))
+			x.ok("CRL "+file, "%s", textfmt.Expiry(l.NextUpdate, now))
 		}
 	}
 }

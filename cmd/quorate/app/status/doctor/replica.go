@@ -263,7 +263,7 @@ func (x *report) checkACME(status api.Status) {
 	for _, c := range status.Certificates {
 		isValid := c.State == api.CertificateValid || c.State == api.CertificateRenewing
 		if c.Source == api.CertificateFromACME && c.NotAfter != nil && isValid {
-			x.ok("certificate "+c.Names[0], "%s; renewed automatically", listenertls.DescribeExpiry(*c.NotAfter, time.Now()))
+			x.ok("certificate "+c.Names[0], "%s; renewed automatically", textfmt.Expiry(*c.NotAfter, time.Now()))
 		}
 	}
 }

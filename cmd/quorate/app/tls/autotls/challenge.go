@@ -9,6 +9,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/internal/syncutil"
 )
 
@@ -28,7 +29,7 @@ func (t *task) authorize(ctx context.Context, account acme.Account, url string) 
 	r, candidates := &t.record, t.usableChallenges(authz.Challenges)
 	if len(candidates) == 0 {
 		r.ClearOrder()
-		if slices.Equal(t.challengeTypes(), []string{DNS01}) {
+		if slices.Equal(t.challengeTypes(), []string{acmerecord.DNS01}) {
 			return errors.New("the CA does not offer the challenge dns-01 for this name")
 		}
 		return errors.New("no usable challenge type: check shared.acme.challenges, and that there is a traffic listener without TLS or one with tls.acme")
@@ -41,7 +42,7 @@ func (t *task) authorize(ctx context.Context, account acme.Account, url string) 
 		return err
 	}
 	if authz.Status == acme.StatusPending && challenge.Status == acme.StatusPending {
-		if challenge.Type != DNS01 {
+		if challenge.Type != acmerecord.DNS01 {
 			t.awaitPeers(ctx, t.lastIndex)
 		} else if err := t.publishTXT(ctx); err != nil {
 			// The host's zone may be one that acme.dns cannot change, so that the CA never gets to
@@ -106,7 +107,7 @@ func (t *task) awaitValidation(ctx context.Context, account acme.Account, url st
 // Unless the operator lists DNS-01, only wildcards use it, so that configuring it changes nothing for other hosts.
 func (t *task) challengeTypes() []string {
 	if strings.HasPrefix(t.record.Host, "*.") {
-		return []string{DNS01}
+		return []string{acmerecord.DNS01}
 	}
 	if len(t.settings.Challenges) > 0 {
 		return t.settings.Challenges

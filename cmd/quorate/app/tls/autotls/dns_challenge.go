@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/tls/dns01"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
 )
 
 // Only the leader acts in a DNS-01 challenge. It stores the TXT record in the host's fsm.ACMERecord before it
@@ -33,7 +34,7 @@ func txtOf(r fsm.ACMERecord) dns01.Record { return dns01.Record{Name: r.TXTName,
 
 // pendingTXTValue returns the value that the record's pending challenge needs, or "".
 func pendingTXTValue(r fsm.ACMERecord) string {
-	if r.Challenge != DNS01 || r.KeyAuthorization == "" {
+	if r.Challenge != acmerecord.DNS01 || r.KeyAuthorization == "" {
 		return ""
 	}
 	return acme.Challenge{KeyAuthorization: r.KeyAuthorization}.DNS01KeyAuthorization()
@@ -46,7 +47,7 @@ func hasLeftoverTXT(r fsm.ACMERecord) bool {
 
 // maxDNSWait returns the time that an attempt needs for DNS, in addition to that for the CA.
 func (t *task) maxDNSWait() time.Duration {
-	if t.record.Host == "" || !slices.Contains(t.challengeTypes(), DNS01) {
+	if t.record.Host == "" || !slices.Contains(t.challengeTypes(), acmerecord.DNS01) {
 		return 0
 	}
 	solver, err := t.cfg.DNSSolver()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/tls/dns01"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -116,22 +117,22 @@ func TestOnlyAWildcardUsesDNSByDefault(t *testing.T) {
 	l, s := newDNSLeader(t, testWildcard, testHost)
 	l.start()
 	wildcard, apex := l.awaitCertificate(testWildcard), l.awaitCertificate(testHost)
-	if wildcard.Challenge != DNS01 || apex.Challenge != HTTP01 || s.adds.Load() != 1 {
+	if wildcard.Challenge != acmerecord.DNS01 || apex.Challenge != acmerecord.HTTP01 || s.adds.Load() != 1 {
 		t.Errorf("the challenges were %s and %s, with %d TXT values", wildcard.Challenge, apex.Challenge, s.adds.Load())
 	}
 	l.awaitCleanRecord(testWildcard)
 	s.awaitValues(0)
 
-	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{DNS01, HTTP01} })
+	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{acmerecord.DNS01, acmerecord.HTTP01} })
 	l.requestRenewal()
-	if renewed := l.awaitCertificate(testHost); renewed.Chain == apex.Chain || renewed.Challenge != HTTP01 {
+	if renewed := l.awaitCertificate(testHost); renewed.Chain == apex.Chain || renewed.Challenge != acmerecord.HTTP01 {
 		t.Errorf("the host has not kept its challenge type: %s", renewed.Challenge)
 	}
 }
 
 func TestNextLeaderContinuesADNSChallenge(t *testing.T) {
 	l, s := newDNSLeader(t, testWildcard, testHost)
-	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{DNS01} })
+	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{acmerecord.DNS01} })
 	s.isSlow.Store(true)
 	stop := l.leadUntilStopped()
 	s.awaitValues(2)
@@ -152,7 +153,7 @@ func TestNextLeaderContinuesADNSChallenge(t *testing.T) {
 func TestWildcardAndApexArePublishedBeforeEitherIsValidated(t *testing.T) {
 	hosts := []string{testWildcard, "a." + testHost, "b." + testHost, "c." + testHost, "d." + testHost, testHost}
 	l, s := newDNSLeader(t, hosts...)
-	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{DNS01} })
+	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{acmerecord.DNS01} })
 	recording := &apexSolver{testSolver: s}
 	l.cfg.DNSSolver = func() (DNSSolver, error) { return recording, nil }
 	l.start()
@@ -231,11 +232,11 @@ func TestValueStaysForALaggingDNSServer(t *testing.T) {
 
 func TestHostThatCannotUseDNSReturnsToAnotherChallenge(t *testing.T) {
 	l, s := newDNSLeader(t, testHost)
-	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{HTTP01, DNS01} })
-	l.edit(testHost, func(r *fsm.ACMERecord) { r.Challenge = DNS01 }) // as after one failed validation
+	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{acmerecord.HTTP01, acmerecord.DNS01} })
+	l.edit(testHost, func(r *fsm.ACMERecord) { r.Challenge = acmerecord.DNS01 }) // as after one failed validation
 	s.lags.Store(true)
 	l.start()
-	for i, want := range []string{DNS01, HTTP01} {
+	for i, want := range []string{acmerecord.DNS01, acmerecord.HTTP01} {
 		r := l.await(testHost, "a failure", func(r fsm.ACMERecord) bool { return r.Failures > i })
 		if r.Challenge != want {
 			t.Fatalf("after %d failures, the challenge is %s, want %s", r.Failures, r.Challenge, want)

@@ -15,6 +15,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/acmerecord"
 )
 
 // A Keyring encrypts private keys for the Raft log. It has one AES-256-GCM key per secret, derived
@@ -45,13 +47,7 @@ func NewKeyring(secrets ...[32]byte) *Keyring {
 func (k *Keyring) IDs() []string { return k.ids }
 
 // Has reports whether the keyring has the secret of an encrypted key.
-func (k *Keyring) Has(encrypted string) bool { return k.aeads[SecretID(encrypted)] != nil }
-
-// SecretID returns the ID of the secret with which a key is encrypted.
-func SecretID(encrypted string) string {
-	id, _, _ := strings.Cut(encrypted, ":")
-	return id
-}
+func (k *Keyring) Has(encrypted string) bool { return k.aeads[acmerecord.SecretID(encrypted)] != nil }
 
 // commonID returns the ID of the first secret that all peers also have, or "" if there is none.
 func (k *Keyring) commonID(peers []Peer) string {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/internal/syncutil"
 )
 
@@ -146,7 +147,7 @@ func (r *round) needsReencryption(record *fsm.ACMERecord) bool {
 }
 
 func (r *round) hasOtherSecret(key string) bool {
-	return r.secretID != "" && r.keyring.Has(key) && SecretID(key) != r.secretID
+	return r.secretID != "" && r.keyring.Has(key) && acmerecord.SecretID(key) != r.secretID
 }
 
 // reencrypt encrypts all keys with the preferred secret, so that the others can be dropped.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/test/acmetest"
 	"github.com/quorate/quorate/test/testenv"
@@ -59,7 +60,9 @@ func newTestLeader(t *testing.T) *testLeader {
 			}
 			return l.apply(func(*fsm.State) fsm.Command { return c }), 0, nil
 		},
-		Peers:   func(context.Context, bool) []Peer { return []Peer{{Challenges: []string{HTTP01, TLSALPN01}}} },
+		Peers: func(context.Context, bool) []Peer {
+			return []Peer{{Challenges: []string{acmerecord.HTTP01, acmerecord.TLSALPN01}}}
+		},
 		RootCAs: func() (*x509.CertPool, error) { return certfile.Pool(l.ca.CAFile) },
 	})
 	l.timing.check = 10 * time.Millisecond

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -13,15 +12,10 @@ import (
 
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
-	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/certfile"
-)
 
-// The challenge types.
-const (
-	HTTP01    = acme.ChallengeTypeHTTP01
-	TLSALPN01 = acme.ChallengeTypeTLSALPN01
-	DNS01     = acme.ChallengeTypeDNS01
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
+	"github.com/quorate/quorate/internal/certfile"
 )
 
 // A Store serves certificates and challenge responses from a replica's current state. It needs
@@ -104,7 +98,7 @@ func (s *Store) load(r fsm.ACMERecord) loadedCertificate {
 		}
 		next.serving = last.serving
 	}
-	next.summary = Summarize(r)
+	next.summary = acmerecord.Summarize(r)
 	if cert, err := loadKeyPair(next.keyring, r.Host, r.Chain, r.Key); err == nil {
 		next.serving = cert
 	}
@@ -122,36 +116,12 @@ func (s *Store) forgetRemovedHosts() {
 }
 
 // ParseLeaf returns the certificate in a record, or nil if there is none.
-func ParseLeaf(r fsm.ACMERecord) *x509.Certificate { return Summarize(r).Leaf }
-
-// Summarize describes the chain in a record, if there is one.
-func Summarize(r fsm.ACMERecord) certfile.Summary {
-	if cert, err := parseChain(r.Chain); err == nil {
-		return certfile.Summarize(cert)
-	}
-	return certfile.Summary{}
-}
-
-func parseChain(chain string) (cert *tls.Certificate, err error) {
-	blocks, complete := certfile.DecodePEM([]byte(chain))
-	if len(blocks) == 0 || !complete {
-		return nil, errors.New("the chain is not in PEM format")
-	}
-	cert = new(tls.Certificate)
-	for _, block := range blocks {
-		if block.Type != "CERTIFICATE" {
-			return nil, fmt.Errorf("the chain contains a PEM block of type %q", block.Type)
-		}
-		cert.Certificate = append(cert.Certificate, block.Bytes)
-	}
-	cert.Leaf, err = x509.ParseCertificate(cert.Certificate[0])
-	return cert, err
-}
+func ParseLeaf(r fsm.ACMERecord) *x509.Certificate { return acmerecord.Summarize(r).Leaf }
 
 // loadKeyPair combines a chain with its encrypted key, and checks that they match each other and
 // the host.
 func loadKeyPair(k *Keyring, host, chain, encryptedKey string) (*tls.Certificate, error) {
-	cert, err := parseChain(chain)
+	cert, err := acmerecord.ParseChain(chain)
 	if err != nil {
 		return nil, err
 	}
@@ -170,7 +140,7 @@ func loadKeyPair(k *Keyring, host, chain, encryptedKey string) (*tls.Certificate
 // if there is none. It ignores the Host header, which a front-end load balancer may have changed.
 func (s *Store) KeyAuthorization(token string) string {
 	for _, r := range s.state().ACMERecords() {
-		if pending, _, ok := strings.Cut(r.KeyAuthorization, "."); ok && pending == token && r.Challenge == HTTP01 {
+		if pending, _, ok := strings.Cut(r.KeyAuthorization, "."); ok && pending == token && r.Challenge == acmerecord.HTTP01 {
 			return r.KeyAuthorization
 		}
 	}
@@ -185,7 +155,7 @@ func (s *Store) ChallengeConfig(hello *tls.ClientHelloInfo) (*tls.Config, error)
 		return nil, nil
 	}
 	r := s.state().ACMERecord(fsm.Lower(hello.ServerName))
-	if r.KeyAuthorization == "" || r.Challenge != TLSALPN01 {
+	if r.KeyAuthorization == "" || r.Challenge != acmerecord.TLSALPN01 {
 		return nil, nil
 	}
 	cert, err := acmez.TLSALPN01ChallengeCert(acme.Challenge{Identifier: dnsIdentifier(r.Host), KeyAuthorization: r.KeyAuthorization})

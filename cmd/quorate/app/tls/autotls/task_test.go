@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/tls/dns01"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/acmerecord"
 	"github.com/quorate/quorate/test/statetest"
 )
 
@@ -167,7 +168,7 @@ func TestTXTValueIsStoredBeforeItIsPublished(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := newTracedManager(t)
 			m.failing = c.failing
-			wantError(t, m.taskFor(pendingRecord(DNS01, c.earlier)).publishTXT(t.Context()), c.err)
+			wantError(t, m.taskFor(pendingRecord(acmerecord.DNS01, c.earlier)).publishTXT(t.Context()), c.err)
 			m.wantSteps(c.steps)
 			wantEqual(t, "the stored value", m.state.ACMERecord(apex).TXTValue, c.stored)
 		})
@@ -175,15 +176,15 @@ func TestTXTValueIsStoredBeforeItIsPublished(t *testing.T) {
 }
 
 func TestTaskDeletesOnlyAValueThatNoChallengeNeeds(t *testing.T) {
-	validated := pendingRecord(DNS01, "old")
+	validated := pendingRecord(acmerecord.DNS01, "old")
 	validated.KeyAuthorization = ""
 	for name, c := range map[string]struct {
 		record                 fsm.ACMERecord
 		failing, steps, stored string
 	}{
-		"no value":            {pendingRecord(DNS01, ""), "", "", ""},
-		"a pending challenge": {pendingRecord(DNS01, pendingValue), "", "", pendingValue},
-		"another type":        {pendingRecord(HTTP01, pendingValue), "", "delete save", ""},
+		"no value":            {pendingRecord(acmerecord.DNS01, ""), "", "", ""},
+		"a pending challenge": {pendingRecord(acmerecord.DNS01, pendingValue), "", "", pendingValue},
+		"another type":        {pendingRecord(acmerecord.HTTP01, pendingValue), "", "delete save", ""},
 		"a validated host":    {validated, "", "delete:old save", ""},
 		"a failed deletion":   {validated, "delete", "delete:old", "old"},
 		"no solver":           {validated, "solver", "", "old"},
@@ -207,7 +208,7 @@ func TestFormerLeaderDeletesNothing(t *testing.T) {
 	m := newTracedManager(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	task := m.taskFor(pendingRecord(DNS01, "old"))
+	task := m.taskFor(pendingRecord(acmerecord.DNS01, "old"))
 	task.step = doNothing
 	m.cfg.DNSSolver = func() (DNSSolver, error) {
 		t.Error("the task has begun a deletion")
@@ -222,11 +223,11 @@ func TestOnlyAnAttemptThatMayUseDNSGetsTimeForIt(t *testing.T) {
 		host, challenge, failing string
 		extra                    time.Duration
 	}{
-		"a wildcard":  {"*." + apex, HTTP01, "", time.Minute},
-		"dns-01":      {apex, DNS01, "", time.Minute},
-		"http-01":     {apex, HTTP01, "", 0},
-		"the account": {"", DNS01, "", 0},
-		"no solver":   {apex, DNS01, "solver", 0},
+		"a wildcard":  {"*." + apex, acmerecord.HTTP01, "", time.Minute},
+		"dns-01":      {apex, acmerecord.DNS01, "", time.Minute},
+		"http-01":     {apex, acmerecord.HTTP01, "", 0},
+		"the account": {"", acmerecord.DNS01, "", 0},
+		"no solver":   {apex, acmerecord.DNS01, "solver", 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newTracedManager(t, c.challenge)
@@ -277,7 +278,7 @@ func TestFailedDeletionIsRetriedEveryHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTracedManager(t)
 		m.failing = "delete"
-		other, s := m.taskFor(pendingRecord(DNS01, "old")), m.newScheduler()
+		other, s := m.taskFor(pendingRecord(acmerecord.DNS01, "old")), m.newScheduler()
 		due := func() []*task { return s.startableTasks(m.newRound(m.state, nil)) }
 		cleanUps := func(others ...*task) []*task { return s.cleanUpTasks(m.newRound(m.state, nil), others) }
 		runCleanUp := func() {
@@ -313,7 +314,7 @@ func TestFailedDeletionIsRetriedEveryHour(t *testing.T) {
 
 func TestValueOfARemovedHostIsDeletedOnce(t *testing.T) {
 	m := newTracedManager(t)
-	m.taskFor(pendingRecord(DNS01, "old"))
+	m.taskFor(pendingRecord(acmerecord.DNS01, "old"))
 	s := m.newScheduler()
 	check := func(steps string) {
 		t.Helper()
@@ -391,19 +392,19 @@ func (ca *tracedCA) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestHostLeavesDNSOnlyAfterASecondFailure(t *testing.T) {
-	all, onlyDNS := []string{DNS01, TLSALPN01, HTTP01}, []string{DNS01}
+	all, onlyDNS := []string{acmerecord.DNS01, acmerecord.TLSALPN01, acmerecord.HTTP01}, []string{acmerecord.DNS01}
 	for name, c := range map[string]struct {
 		allowed, offered []string
 		failing          string
 		resumed          bool
 		steps, err, next string
 	}{
-		"dns-01":            {all, all, "", false, "save save add await validate", "", DNS01},
-		"http-01":           {[]string{HTTP01}, all, "", false, "save validate", "", HTTP01},
-		"the first failure": {all, all, "add", false, "save save add", "add failed", DNS01},
-		"the second one":    {all, all, "add", true, "save save add", "add failed", TLSALPN01},
-		"no other type":     {onlyDNS, all, "add", true, "save save add", "add failed", DNS01},
-		"no dns-01 offered": {onlyDNS, []string{HTTP01}, "", false, "", "does not offer the challenge dns-01", ""},
+		"dns-01":            {all, all, "", false, "save save add await validate", "", acmerecord.DNS01},
+		"http-01":           {[]string{acmerecord.HTTP01}, all, "", false, "save validate", "", acmerecord.HTTP01},
+		"the first failure": {all, all, "add", false, "save save add", "add failed", acmerecord.DNS01},
+		"the second one":    {all, all, "add", true, "save save add", "add failed", acmerecord.TLSALPN01},
+		"no other type":     {onlyDNS, all, "add", true, "save save add", "add failed", acmerecord.DNS01},
+		"no dns-01 offered": {onlyDNS, []string{acmerecord.HTTP01}, "", false, "", "does not offer the challenge dns-01", ""},
 		"nothing offered":   {all, nil, "", false, "", "no usable challenge type", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -418,7 +419,7 @@ func TestHostLeavesDNSOnlyAfterASecondFailure(t *testing.T) {
 				wantError(t, task.authorize(t.Context(), account, "https://ca.test/authz"), c.err)
 				m.wantSteps(c.steps)
 				wantEqual(t, "the next challenge", task.record.Challenge, c.next)
-				isPending := c.next == DNS01 || c.next == HTTP01
+				isPending := c.next == acmerecord.DNS01 || c.next == acmerecord.HTTP01
 				wantEqual(t, "a pending challenge", task.record.KeyAuthorization != "", isPending)
 			})
 		})

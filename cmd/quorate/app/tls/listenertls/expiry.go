@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/internal/clientca"
-	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // ExpiringSoon returns the expiry times of the chains whose renewal is overdue, by file.
@@ -43,14 +42,6 @@ func (c *Certificates) CurrentChains() map[string]certfile.Summary {
 		return *all
 	}
 	return nil
-}
-
-// DescribeExpiry returns a phrase such as "expires in 3d" or "expired 2h ago".
-func DescribeExpiry(end, now time.Time) string {
-	if end.Before(now) {
-		return "expired " + textfmt.Duration(now.Sub(end)) + " ago"
-	}
-	return "expires in " + textfmt.Duration(end.Sub(now))
 }
 
 // DescribeFiles lists the certificates that have been loaded from files.

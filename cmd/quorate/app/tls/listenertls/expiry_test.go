@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/test/testcert"
 )
 
@@ -35,7 +36,7 @@ func TestCertificateIsDescribedAsItAges(t *testing.T) {
 		if got := s.ExpiringSoon(now); got[k.CertFile].Equal(end) != (c.state != "valid") {
 			t.Errorf("%s: %v expire soon", c.state, got)
 		}
-		if got := DescribeExpiry(end, now); got != c.phrase {
+		if got := textfmt.Expiry(end, now); got != c.phrase {
 			t.Errorf("got %q, want %q", got, c.phrase)
 		}
 	}
