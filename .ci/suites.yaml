@@ -94,9 +94,9 @@ changes:
       - internal/appid
       - internal/connectivity
       - internal/dnscache
-      - internal/eligibility
+      - internal/worker/eligibility
       - internal/management
-      - internal/restartgate
+      - internal/worker/restartgate
     suites: [test-e2e, smoke, scorecard]
   - subject: Health checks or AJP
     paths: [proxy/health, proxy/internal/apphealth, proxy/ajp]
@@ -160,16 +160,16 @@ changes:
       - proxy/alerts*
       - proxy/outcome*
       - proxy/tally
-      - cmd/quorate/app/status/clusterstatus
-      - cmd/quorate/app/status/statusmetrics
-      - internal/errorrate
-      - internal/failure
-      - internal/failuresource
-      - internal/outcome
+      - admin/control/status/clusterstatus
+      - admin/control/status/statusmetrics
+      - internal/worker/errorrate
+      - internal/worker/failure
+      - internal/worker/failuresource
+      - internal/worker/outcome
       - internal/problem
     suites: [check-alerts, every-fault]
   - subject: Request outcomes
-    paths: [internal/errorrate, internal/failure, internal/failuresource, internal/outcome]
+    paths: [internal/worker/errorrate, internal/worker/failure, internal/worker/failuresource, internal/worker/outcome]
     suites: [check-interop]
   - subject: Rollouts, rolls, drains, holds, restores or sticky sessions
     paths:
@@ -179,16 +179,18 @@ changes:
       - cmd/quorate/app/cli/hold*
       - cmd/quorate/app/cli/restore*
       - cmd/quorate/app/cli/*roll*
-      - cmd/quorate/app/deployment
-      - cmd/quorate/app/siteimpact
+      - cmd/quorate/app/cli/deploy
+      - admin/control/*.go
+      - admin/control/rollout
+      - admin/control/whatif
       - internal/drainclient
       - internal/sessioncount
     suites: [test-e2e, check-deployments]
   - subject: Rollouts or workers roll
-    paths: [cmd/quorate/app/deployment, 'cmd/quorate/app/cli/*roll*', deploy/ansible]
+    paths: [admin/control/rollout, cmd/quorate/app/cli/deploy, 'cmd/quorate/app/cli/*roll*', deploy/ansible]
     suites: [check-interop, check-agent]
   - subject: Code that visits every worker or rule
-    paths: [fsm, mcmp/*.go, proxy/route, admin, cmd/quorate/app/status/clusterstatus, cmd/quorate/app/status/clustertraffic, cmd/quorate/app/status/stateview, cmd/quorate/app/status/statusmetrics]
+    paths: [fsm, mcmp/*.go, proxy/route, admin, admin/control/status/clusterstatus, admin/control/status/clustertraffic, admin/control/status/stateview, admin/control/status/statusmetrics]
     suites: [check-scale]
 
   - subject: The agent
@@ -211,7 +213,7 @@ changes:
     paths: [cmd/quorate/app/floatingip, 'cmd/quorate/app/cli/floating*', deploy/floating-ips.conf, docs/floating-ips.md]
     suites: [check-floating-ips]
   - subject: The history
-    paths: [cmd/quorate/app/history, cmd/quorate/app/status/clustertraffic]
+    paths: [admin/control/history, admin/control/status/clustertraffic]
     suites: [test, test-e2e, check-cluster]
   - subject: Settings, commands or listeners' certificates
     paths:
@@ -219,12 +221,12 @@ changes:
       - internal/ruletext
       - cmd/quorate/app/cli
       - cmd/quorate/app/compare
-      - cmd/quorate/app/status/doctor
+      - cmd/quorate/app/doctor
       - cmd/quorate/app/filewatch
       - cmd/quorate/app/tls/listenertls
       - cmd/quorate/app/localconfig
-      - cmd/quorate/app/sharedsettings
-      - cmd/quorate/app/status/statusline
+      - admin/control/sharedsettings
+      - admin/control/status/statusline
       - cmd/quorate/app/tls/tlstickets
       - internal/acmerecord
       - internal/allowdir
@@ -242,7 +244,7 @@ changes:
     paths: [deploy, Dockerfile, .dockerignore, docker-compose.yml, .goreleaser.yaml, .ci/release, .ci/notices, LICENSE, cmd/quorate/cpu.pgo]
     suites: [test, check-packaging]
   - subject: Metrics
-    paths: ['**/metrics.go', cmd/quorate/app/status/statusmetrics]
+    paths: ['**/metrics.go', admin/control/status/statusmetrics]
     suites: [check-packaging]
   - subject: The Helm chart
     paths: [deploy/helm, deploy/helmtest]

@@ -13,7 +13,7 @@ import (
 )
 
 func (s *Server) listCertificates(*call, *endpoint.None) (api.Certificates, error) {
-	return api.Certificates{append([]api.Certificate{}, s.cfg.Status().Certificates...)}, nil
+	return api.Certificates{Certificates: append([]api.Certificate{}, s.cfg.Status().Certificates...)}, nil
 }
 
 // renewCertificate makes a host's renewal due, and ends its backoff and that of the account.
@@ -58,5 +58,5 @@ func (s *Server) rotateAccountKey(c *call, _ *endpoint.None) (api.KeyRotation, e
 	account.ClearFailures()
 	command := account.WriteCommand("key rotation requested")
 	index, err := c.propose(command.Reason, command)
-	return api.KeyRotation{index}, err
+	return api.KeyRotation{Index: index}, err
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -15,7 +16,7 @@ func (c *call) checkShare(commands []fsm.Command) error {
 		return endpoint.WithCode(err, endpoint.NoQuorum)
 	}
 	was := before.Usages(c.user.balancer)
-	for i, u := range previewAsOperator(before, commands).Usages(c.user.balancer) {
+	for i, u := range whatif.After(before, commands).Usages(c.user.balancer) {
 		share := (u.Limit - u.Others + 1) / 2
 		if u.Own > was[i].Own && u.Own > share {
 			return endpoint.Errorf(endpoint.Refused, "the balancer %s would have %d %s, but its share of the cluster's limit is %d; "+

@@ -13,7 +13,7 @@ import (
 
 func (s *Server) runDoctor(c *call, _ *endpoint.None) (api.Findings, error) {
 	findings := s.cfg.Doctor(c.request.Context())
-	return api.Findings{findings}, c.reauthorize() // the checks take up to half a minute
+	return api.Findings{Findings: findings}, c.reauthorize() // the checks take up to half a minute
 }
 
 // getBundle streams a support bundle. On failure it aborts the connection, so that the client can

@@ -11,7 +11,7 @@ import (
 )
 
 func (s *Server) listFloatingIPs(*call, *endpoint.None) (api.FloatingIPs, error) {
-	return api.FloatingIPs{append([]api.FloatingIP{}, s.cfg.Status().FloatingIPs...)}, nil
+	return api.FloatingIPs{FloatingIPs: append([]api.FloatingIP{}, s.cfg.Status().FloatingIPs...)}, nil
 }
 
 func (s *Server) moveFloatingIP(c *call, q *api.MoveRequest) (api.FloatingIPMove, error) {

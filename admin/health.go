@@ -36,7 +36,7 @@ func writeHealth(w http.ResponseWriter, reasons []string) (endpoint.None, error)
 	if len(reasons) == 0 {
 		io.WriteString(w, "ok\n")
 	} else {
-		writeJSON(w, http.StatusServiceUnavailable, api.NotReady{reasons})
+		writeJSON(w, http.StatusServiceUnavailable, api.NotReady{Reasons: reasons})
 	}
 	return endpoint.None{}, nil
 }

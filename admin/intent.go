@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -90,7 +91,7 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *api.Int
 		setNames(&result, c.state, q.Selector())
 	}
 	if op == fsm.OpRelease && route != "" {
-		result.Losing = losingVersions(c.state, route)
+		result.Losing = stateview.LosingVersionsOf(c.state, route)
 	}
 	return result, nil
 }

@@ -51,5 +51,5 @@ func (s *Server) transferLeadership(c *call, q *api.TransferRequest) (api.Transf
 
 func (s *Server) initCluster(c *call, _ *endpoint.None) (api.Formed, error) {
 	cluster, err := s.cfg.Form(c.request.Context())
-	return api.Formed{cluster}, localFailure("not formed", err)
+	return api.Formed{Cluster: cluster}, localFailure("not formed", err)
 }

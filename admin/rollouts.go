@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -19,7 +20,7 @@ func (s *Server) listRollouts(c *call, _ *endpoint.None) (api.Rollouts, error) {
 	if err != nil {
 		return api.Rollouts{}, err
 	}
-	list := api.Rollouts{Rollouts: []api.Rollout{}, LiveVersions: allLiveVersions(st)}
+	list := api.Rollouts{Rollouts: []api.Rollout{}, LiveVersions: stateview.AllLiveVersions(st)}
 	for _, x := range st.Rollouts() {
 		list.Rollouts = append(list.Rollouts, s.cfg.Rollout(st, x))
 	}

@@ -168,5 +168,5 @@ func changeRoll[Q rollRequest](c *call, q Q) (api.RollResult, error) {
 		return api.RollResult{}, err
 	}
 	index, err := c.propose("", command)
-	return api.RollResult{index}, err
+	return api.RollResult{Index: index}, err
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
@@ -37,7 +38,7 @@ func TestHazardsRequireForce(t *testing.T) {
 		})
 		var got api.Settings
 		before := a.cluster.state()
-		after := previewAsOperator(before, []fsm.Command{{Op: fsm.OpHold, Route: "app-1"}})
+		after := whatif.After(before, []fsm.Command{{Op: fsm.OpHold, Route: "app-1"}})
 		err := a.checkHazards(before, after, nil, &c.request, &got)
 		var refusal error
 		if c.hint != "" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
@@ -26,7 +27,7 @@ func (s *Server) getWorkerReadiness(c *call, q *api.ReadinessRequest) (api.Readi
 		id.Host = ""
 	}
 	result := s.cfg.Readiness(c.request.Context(), route, id, q.IfReleased)
-	result.Losing = losingVersions(state, route)
+	result.Losing = stateview.LosingVersionsOf(state, route)
 	mayProbe := !result.Ready && !q.IfReleased
 	if mayProbe && hasOnlyContextHolds(state.Node(route)) {
 		ctx, cancel := context.WithTimeout(c.request.Context(), probeTimeout)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/localstate"
-	"github.com/quorate/quorate/internal/restartgate"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 )
 
 func TestSilenceIsMeasuredInStatusPeriods(t *testing.T) {

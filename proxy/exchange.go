@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/grpcwire"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/panics"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/auth"

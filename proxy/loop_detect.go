@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/internal/loopdetect"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
 )

@@ -14,9 +14,9 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/errorrate"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/worker/errorrate"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/internal/local"

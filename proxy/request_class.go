@@ -3,7 +3,7 @@ package proxy
 import (
 	"strings"
 
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // class returns what the request's outcome shows about its application.

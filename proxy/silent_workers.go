@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/worker/failure"
 	"github.com/quorate/quorate/proxy/route"
 )
 

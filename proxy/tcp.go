@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/ratelimit"

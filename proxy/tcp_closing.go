@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 // A TCP client keeps its connection for as long as it can, so a pool would never leave a worker by itself. The replica

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/oserr"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/test/testcert"
 	"github.com/quorate/quorate/test/testenv"
 )

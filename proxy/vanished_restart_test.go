@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 func TestRestartedReplicaReportsUndeploymentsAlike(t *testing.T) {

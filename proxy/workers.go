@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/counters"
-	"github.com/quorate/quorate/internal/failure"
 	"github.com/quorate/quorate/internal/overload"
+	"github.com/quorate/quorate/internal/worker/failure"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/internal/apphealth"

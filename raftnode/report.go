@@ -8,11 +8,11 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/connectivity"
 	"github.com/quorate/quorate/internal/drainclient"
-	"github.com/quorate/quorate/internal/eligibility"
-	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/overload"
-	"github.com/quorate/quorate/internal/restartgate"
 	"github.com/quorate/quorate/internal/sessioncount"
+	"github.com/quorate/quorate/internal/worker/eligibility"
+	"github.com/quorate/quorate/internal/worker/errorrate"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 )
 
 // A Report is the status that a replica sends to its peers every second. Config.Report supplies the

@@ -10,11 +10,11 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/eligibility"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/eligibility"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // Status is the response to GET /api/v1/status. Times are RFC 3339 in UTC, and durations are in

@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // TrafficHistory is the response to GET /api/v1/traffic. It covers the last hour in intervals of

@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"
-	"github.com/quorate/quorate/internal/failuresource"
 	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/failuresource"
 )
 
 // applicationPage shows the traffic and the workers of one application, or of all at a context path.

@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/eligibility"
-	"github.com/quorate/quorate/internal/errorrate"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/eligibility"
+	"github.com/quorate/quorate/internal/worker/errorrate"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 func TestNoteNamesTheObstacleOfAWorker(t *testing.T) {

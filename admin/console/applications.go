@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // maxGridTiles is the number of applications that the overview shows.

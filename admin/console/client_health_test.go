@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/eligibility"
-	"github.com/quorate/quorate/internal/errorrate"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/eligibility"
+	"github.com/quorate/quorate/internal/worker/errorrate"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // obstaclesByStatus has the obstacles that the status of a worker gives its contexts.

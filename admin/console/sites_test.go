@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/overload"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // siteWorker returns a worker that serves the host at /, with and without "www.".

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 // workerRow is a row of the worker table. Rejected workers and unregistered workers with a drain or

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 // shopWorkers returns four workers. All but w4 run /shop, and none accepts new sessions for it.

@@ -4,7 +4,7 @@ package counters
 import (
 	"time"
 
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // A Query selects the counters of an application or a worker. If both are empty, it selects the rules and

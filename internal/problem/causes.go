@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // Causes of problems, as returned by `GET /api/v1/status`. Those of ApplicationFailing are CauseHostClaimed and the names of outcomes.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // This file has the wording that the CLI and the web console share.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/test/testenv"
 )
 

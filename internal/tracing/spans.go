@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/bytesconv"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // The tags of the fields in opentelemetry/proto/trace/v1/trace.proto: a field number and a wire type.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/test/otlptest"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
+	"github.com/quorate/quorate/admin/control/history/observation"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/worker/failure"
 	"github.com/quorate/quorate/test/testenv"
 )
 

@@ -19,7 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/worker/failure"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/worker/failure"
 )
 
 // maxRecheckTime is how long Recheck waits for a worker. After a link has returned, the kernel can take

@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/failure"
-	"github.com/quorate/quorate/internal/restartgate"
+	"github.com/quorate/quorate/internal/worker/failure"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 )
 
 // A worker is silent while it accepts connections but responds to neither probes nor requests, as during

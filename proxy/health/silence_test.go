@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/worker/failure"
 )
 
 func TestOnlyRecentStatusShowsThatASilentWorkerIsAlive(t *testing.T) {

@@ -1,6 +1,6 @@
 package health
 
-import "github.com/quorate/quorate/internal/restartgate"
+import "github.com/quorate/quorate/internal/worker/restartgate"
 
 // A replica that has been down may have missed a worker's restart, so it sends the worker no
 // requests until it has a STATUS. Nothing says that the worker has failed, and a peer usually

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/restartgate"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 )
 
 func TestUnobservedWorkerIsUncheckedUntilMoreIsKnown(t *testing.T) {

@@ -3,7 +3,7 @@ package hour
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 func TestOnlyAServedPrimaryRequestEndsAStreak(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // periods is the number of 15-minute periods that a Worker retains: the current one and four before

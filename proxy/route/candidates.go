@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 // A Candidate describes a worker that has a request's context, and its status for that context on

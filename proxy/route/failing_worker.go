@@ -3,7 +3,7 @@ package route
 import (
 	"iter"
 
-	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/worker/failure"
 )
 
 // keepsSessions reports whether the sessions of c stay on it. The worker must be in service. Package

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/worker/failure"
 )
 
 // inGrace returns the sorted workers that Table.InGrace yields.

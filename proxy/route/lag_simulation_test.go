@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // A simulation sends seeded requests for /shop through a table to modeled workers, in virtual time.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 // minSilence is how long a worker must leave a health check unanswered to count as silent rather than slow.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 func TestWorkerBecomesUnavailableAfterASilence(t *testing.T) {

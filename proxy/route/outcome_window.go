@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/internal/outlier"
 	"github.com/quorate/quorate/proxy/route/internal/trialstats"
 )

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/failure"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/failure"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/route"
 )
 

@@ -8,8 +8,8 @@ import (
 	"unsafe"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/errorrate"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/errorrate"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/route/internal/trialstats"
 )
 

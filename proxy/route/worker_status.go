@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 // The statuses of a worker as seen by one replica. The admin API adds "unreachable" for a worker

@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/quorate/quorate/internal/eligibility"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/worker/eligibility"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // A shape is the JSON type of a value.

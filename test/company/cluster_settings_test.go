@@ -9,12 +9,12 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
-	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/worker/errorrate"
 	"github.com/quorate/quorate/raftnode"
 )
 

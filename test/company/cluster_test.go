@@ -16,10 +16,10 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/rollout"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/cmd/quorate/app/cli"
-	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy/route"

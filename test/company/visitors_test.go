@@ -3,7 +3,7 @@ package company
 import (
 	"slices"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 )
 
 // The situations that every run must include.
@@ -63,7 +63,7 @@ func (w *world) visitAll() {
 // checkStatus requires that the status names exactly the workers whose version is not live.
 func (w *world) checkStatus() {
 	var got, want []string
-	for _, v := range admin.LiveVersionsOf(w.cluster.state()) {
+	for _, v := range stateview.LiveVersionsOf(w.cluster.state()) {
 		got = append(got, v.Others...)
 	}
 	for _, a := range w.apps {

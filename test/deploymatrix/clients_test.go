@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	kinds "github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/overload"
+	kinds "github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/route"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/deployment/roll"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
+	"github.com/quorate/quorate/admin/control/status/stateview"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/deploy/roll"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/raftnode"

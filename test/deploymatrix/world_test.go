@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/rollout"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/worker/errorrate"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )

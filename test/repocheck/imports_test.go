@@ -24,8 +24,20 @@ var restrictedLibraries = map[string]struct{ owner, why string }{
 	"github.com/spf13/cobra":           {"cmd/quorate/app/cli", "other packages know nothing of flags"},
 }
 
-// components are the top-level packages that cmd/quorate/app/server connects. Each includes its subpackages.
-var components = []string{"admin", "config", "fsm", "gossip", "mcmp", "proxy", "raftnode"}
+// components are the top-level packages that do not import each other. Each includes its subpackages.
+var components = []string{"config", "fsm", "gossip", "mcmp", "proxy", "raftnode"}
+
+// The layers, from the bottom.
+const (
+	stateLayer = iota
+	internalLayer
+	apiLayer // below the components, so that a client of the API links none of them
+	componentLayer
+	controlLayer
+	httpLayer
+	assemblyLayer
+	testLayer
+)
 
 // layer returns the layer of a package, given its path relative to the module. Test support is the
 // highest layer, which keeps it out of the quorate binary.
@@ -33,15 +45,21 @@ func layer(pkg string) int {
 	top, _, _ := strings.Cut(pkg, "/")
 	switch {
 	case top == "test", top == "jepsen-lite", pkg == "raftnode/internal/testkit", pkg == "cmd/bench", strings.HasPrefix(pkg, "cmd/quorate/e2e"):
-		return 4
+		return testLayer
 	case top == "fsm":
-		return 0
+		return stateLayer
 	case top == "internal":
-		return 1
+		return internalLayer
 	case slices.Contains(components, top):
-		return 2
+		return componentLayer
+	case pkg == "admin/api":
+		return apiLayer
+	case strings.HasPrefix(pkg, "admin/control"):
+		return controlLayer
+	case top == "admin":
+		return httpLayer
 	}
-	return 3
+	return assemblyLayer
 }
 
 // importViolation returns the rule that an import violates, or "" if the import is allowed. The
@@ -56,7 +74,10 @@ func importViolation(pkg, imported string) string {
 	if inModule && layer(target) > layer(pkg) {
 		return "a package imports only from its own layer or a lower one"
 	}
-	mayAssemble := pkg == "cmd/quorate/app/cli" || layer(pkg) == 4
+	if layer(pkg) == componentLayer && target == "admin/api" {
+		return "a component knows nothing of the admin API: convert its values in admin/control"
+	}
+	mayAssemble := pkg == "cmd/quorate/app/cli" || layer(pkg) == testLayer
 	if imported == module+"cmd/quorate/app/server" && !mayAssemble {
 		return "only the CLI and test support import the server: move the code that you need into a package of its own"
 	}
@@ -109,7 +130,7 @@ func TestImportViolation(t *testing.T) {
 		{"cmd/quorate/app/cli", module + "cmd/quorate/app/server", true},
 		{"test/servertest", module + "cmd/quorate/app/server", true},
 		{"cmd/quorate/app/compare", module + "cmd/quorate/app/server", false},
-		{"cmd/quorate/app/status/clusterstatus", module + "cmd/quorate/app/server", false},
+		{"admin/control/status/clusterstatus", module + "cmd/quorate/app/server", false},
 		{"cmd/quorate/app/cli", module + "cmd/quorate/app/localcluster", true},
 		{"cmd/quorate/app/cli", module + "cmd/quorate/e2e/interop", false},
 		{"proxy", module + "proxy/route", true},
@@ -117,12 +138,16 @@ func TestImportViolation(t *testing.T) {
 		{"fsm", module + "config", false},
 		{"fsm", module + "internal/textfmt", false},
 		{"internal/problem", module + "admin", false},
-		{"proxy", module + "cmd/quorate/app/history", false},
+		{"proxy", module + "admin/control/history", false},
 		{"cmd/quorate/app/cli", module + "test/golden", false},
-		{"admin/console", module + "raftnode/archive", false},
+		{"admin/control", module + "raftnode", true},
+		{"admin/control/status/clusterstatus", module + "cmd/quorate/app/floatingip", false},
+		{"admin/control", module + "admin", false},
+		{"admin/api", module + "proxy/route", false},
+		{"proxy", module + "admin/api", false},
 		{"mcmp", module + "proxy/http1", true},
 		{"mcmp", module + "proxy/route", false},
-		{"admin", module + "proxy/http1", false},
+		{"gossip", module + "proxy/http1", false},
 	} {
 		if rule := importViolation(c.pkg, c.imported); (rule == "") != c.allowed {
 			t.Errorf("importViolation(%q, %q) = %q, want allowed = %t", c.pkg, c.imported, rule, c.allowed)

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/textfile"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/internal/local"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/loopdetect"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/rewrite"

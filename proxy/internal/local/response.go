@@ -3,7 +3,7 @@
 package local
 
 import (
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/internal/files"
 )
 

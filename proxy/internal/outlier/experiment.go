@@ -4,7 +4,7 @@ import (
 	"math"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/worker/errorrate"
 )
 
 // An Experiment intercepts the new sessions for which the balancer has selected one worker. It lets a

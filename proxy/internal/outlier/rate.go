@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/worker/errorrate"
 )
 
 // A Counter counts the outcomes of requests with one atomic operation each.

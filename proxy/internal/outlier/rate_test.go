@@ -3,7 +3,7 @@ package outlier
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/worker/errorrate"
 )
 
 func TestOutlierNeedsAHighRateAGapAndEvidence(t *testing.T) {

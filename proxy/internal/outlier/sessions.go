@@ -3,7 +3,7 @@ package outlier
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/worker/errorrate"
 )
 
 // sessionFailures counts failures by the hash of their session, in the buckets that deployments use. The

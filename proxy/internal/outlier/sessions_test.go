@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/worker/errorrate"
 )
 
 func TestOnlyTheFailuresOfTheWorstSessionAreLeftOut(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 var obstacleNames = strings.Fields("down stopped disabled held drained withheld unreachable denies_all silent unchecked fails_check check_ignored ejected slow standby avoided lagging")

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/cmd/quorate/app/compare"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/internal/textfmt"

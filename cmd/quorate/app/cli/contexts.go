@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 	"github.com/quorate/quorate/proxy/route"
 )
 

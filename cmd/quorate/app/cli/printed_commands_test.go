@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
+	"github.com/quorate/quorate/admin/control/history/historytest"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/shelltest"
 	"github.com/quorate/quorate/test/testenv"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history"
+	"github.com/quorate/quorate/admin/control/history"
 	"github.com/quorate/quorate/test/golden"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/history"
+	"github.com/quorate/quorate/admin/control/history"
 )
 
 // selectAway returns the group's workers among those that are held and not registered. It warns about

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
 func TestWaitEndsOnlyForALosingVersionWhoseWorkerIsBack(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history"
-	"github.com/quorate/quorate/cmd/quorate/app/history/historyfile"
-	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
+	"github.com/quorate/quorate/admin/control/history"
+	"github.com/quorate/quorate/admin/control/history/historyfile"
+	"github.com/quorate/quorate/admin/control/history/observation"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode/archive"

@@ -3,7 +3,7 @@ package cli
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history"
+	"github.com/quorate/quorate/admin/control/history"
 	"github.com/spf13/cobra"
 )
 

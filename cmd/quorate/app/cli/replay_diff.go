@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history"
-	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
+	"github.com/quorate/quorate/admin/control/history"
+	"github.com/quorate/quorate/admin/control/history/observation"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history/historyfile"
+	"github.com/quorate/quorate/admin/control/history/historyfile"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/spf13/cobra"
 )

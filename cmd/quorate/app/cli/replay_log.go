@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history"
-	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
+	"github.com/quorate/quorate/admin/control/history"
+	"github.com/quorate/quorate/admin/control/history/observation"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode/archive"

@@ -6,8 +6,8 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history"
-	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
+	"github.com/quorate/quorate/admin/control/history"
+	"github.com/quorate/quorate/admin/control/history/historytest"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 

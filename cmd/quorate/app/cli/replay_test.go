@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
+	"github.com/quorate/quorate/admin/control/history/historytest"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -3,7 +3,7 @@ package cli
 import (
 	"errors"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history"
+	"github.com/quorate/quorate/admin/control/history"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"

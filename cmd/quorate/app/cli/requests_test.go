@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 func TestRequestsExplainsFiltersThatCannotMatch(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
+	"github.com/quorate/quorate/admin/control/status/statusline"
 )
 
 // pendingCondition returns what `status --wait` is waiting for, or "" if a rolling upgrade can

@@ -13,7 +13,7 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
+	"github.com/quorate/quorate/admin/control/history/historytest"
 	"github.com/quorate/quorate/fsm"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 func TestWhySaysThatARequestCountedAsAFailure(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/deployment/roll"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/deploy/roll"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/deployment/roll"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/deploy/roll"
 )
 
 // anyProgram returns the name of an installed program, for a roll that stops before it runs its script.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/restartgate"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode"
 )

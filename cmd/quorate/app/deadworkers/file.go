@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/fsutil"
-	"github.com/quorate/quorate/internal/restartgate"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 	"github.com/quorate/quorate/proxy/route"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/restartgate"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"

@@ -43,7 +43,7 @@ type Digests struct {
 // credentials. It must not be called concurrently with itself.
 func (l *Digests) Update(cfg *config.Config, read *Credentials) {
 	if l.contents == nil {
-		l.contents = map[string]string{config.AdminTokensKey: "", config.McmpTokensKey: ""}
+		l.contents = map[string]string{config.AdminTokensKey: "", config.MCMPTokensKey: ""}
 	}
 	if len(read.Secrets) > 0 {
 		l.secret = &read.Secrets[0]
@@ -59,21 +59,21 @@ func (l *Digests) Update(cfg *config.Config, read *Credentials) {
 		}
 		l.contents[config.AdminTokensKey] = joinAsSet(lines)
 	}
-	if read.Taken[config.McmpTokensKey] {
+	if read.Taken[config.MCMPTokensKey] {
 		tokens := joinAsSet(read.MCMP)
-		l.contents[config.McmpTokensKey] = strconv.Itoa(strings.Count(tokens, "\n")+1) + " " + l.ifKeyed(tokens) + boundBalancers(read.MCMP)
+		l.contents[config.MCMPTokensKey] = strconv.Itoa(strings.Count(tokens, "\n")+1) + " " + l.ifKeyed(tokens) + boundBalancers(read.MCMP)
 	}
 	if secret, err := ajpSecret(cfg); err == nil {
-		l.contents[config.AjpSecretKey] = strconv.FormatBool(secret != "") + " " + l.ifKeyed(secret)
+		l.contents[config.AJPSecretKey] = strconv.FormatBool(secret != "") + " " + l.ifKeyed(secret)
 	}
 	values := cfg.Values(comparedSettings...)
 	values[healthHeadersKey] = l.ifKeyed(values[healthHeadersKey])
 	maps.Copy(values, l.contents)
 	if len(cfg.Traffic.Listeners) == 0 {
-		maps.DeleteFunc(values, func(key, _ string) bool { return key != config.AdminTokensKey && key != config.McmpTokensKey })
+		maps.DeleteFunc(values, func(key, _ string) bool { return key != config.AdminTokensKey && key != config.MCMPTokensKey })
 	}
 	if len(cfg.MCMP.Listeners) == 0 {
-		delete(values, config.McmpTokensKey)
+		delete(values, config.MCMPTokensKey)
 	}
 	digests := raftnode.Digests{ByKey: values}
 	var macKey []byte

@@ -25,7 +25,7 @@ func TestComparedSettingsExist(t *testing.T) {
 func TestUnkeyedDigestsOmitSecrets(t *testing.T) {
 	digests := func(name, token string) map[string]string {
 		var l Digests
-		l.Update(loadConfig(t, healthHeadersKey+".Authorization="+token), &Credentials{Taken: map[string]bool{config.AdminTokensKey: true, config.McmpTokensKey: true},
+		l.Update(loadConfig(t, healthHeadersKey+".Authorization="+token), &Credentials{Taken: map[string]bool{config.AdminTokensKey: true, config.MCMPTokensKey: true},
 			Admin: []admin.Token{{Name: name, Hash: sha256.Sum256([]byte(token))}}, MCMP: []string{token}})
 		return l.Published().ByKey
 	}
@@ -51,7 +51,7 @@ func TestKeyedDigestsCoverEachCredential(t *testing.T) {
 		}
 		return l.Published().ByKey
 	}
-	edits := map[string]string{config.AdminTokensKey: fmt.Sprintf("ops view %064x", 5), config.McmpTokensKey: "one\nthree", config.AjpSecretKey: "other"}
+	edits := map[string]string{config.AdminTokensKey: fmt.Sprintf("ops view %064x", 5), config.MCMPTokensKey: "one\nthree", config.AJPSecretKey: "other"}
 	for edited, text := range edits {
 		before := digests()
 		writeFile(t, edited, text)
@@ -68,7 +68,7 @@ func TestKeyedDigestsCoverEachCredential(t *testing.T) {
 	}
 
 	c.Traffic.Listeners = nil
-	if got := slices.Sorted(maps.Keys(digests())); !slices.Equal(got, []string{config.AdminTokensKey, config.McmpTokensKey}) {
+	if got := slices.Sorted(maps.Keys(digests())); !slices.Equal(got, []string{config.AdminTokensKey, config.MCMPTokensKey}) {
 		t.Errorf("without traffic listeners: %q", got)
 	}
 	c.MCMP.Listeners = nil
@@ -93,7 +93,7 @@ func TestDigestsCoverTheBindingsOfTokens(t *testing.T) {
 			}
 			var l Digests
 			l.Update(c, &read)
-			return l.Published().ByKey[config.McmpTokensKey]
+			return l.Published().ByKey[config.MCMPTokensKey]
 		}
 		bound := digest("one balancer=shop")
 		for text, wantSame := range map[string]bool{"one\t balancer=Shop": true, "one": false, "one balancer=blog": false, "two balancer=shop": !isKeyed} {

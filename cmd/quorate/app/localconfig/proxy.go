@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/allowdir"
 	"github.com/quorate/quorate/proxy"

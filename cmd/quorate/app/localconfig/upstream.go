@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/proxy"

@@ -9,10 +9,10 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 )

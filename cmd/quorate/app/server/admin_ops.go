@@ -11,9 +11,10 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/status/stateview"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/cmd/quorate/app/wiring"
 	"github.com/quorate/quorate/config"
@@ -260,7 +261,7 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 // none is proposed.
 func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []fsm.Command, by, source string, dry bool) (uint64, error) {
 	admin.SetAuthor(cmds, o.name, by, source)
-	if _, refusal := admin.PreviewCommands(now, cmds); refusal != nil {
+	if _, refusal := whatif.Preview(now, cmds); refusal != nil {
 		return 0, cmp.Or(checkEntrySize(cmds), refusal)
 	}
 	return o.proposePreviewed(ctx, cmds, dry)

@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/history/eventlog"
+	"github.com/quorate/quorate/admin/control/history/eventlog"
 )
 
 // handleHistory implements GET /api/v1/history.

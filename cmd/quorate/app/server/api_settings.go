@@ -2,7 +2,7 @@ package server
 
 import (
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/fsm"
 )
 

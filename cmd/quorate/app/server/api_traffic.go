@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clustertraffic"
+	"github.com/quorate/quorate/admin/control/status/clustertraffic"
 )
 
 // newTrafficHandler returns the function that implements GET /api/v1/traffic. Many pages can poll

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/console"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
-	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/status/statusline"
 	"github.com/quorate/quorate/gossip"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/status/doctor"
+	"github.com/quorate/quorate/cmd/quorate/app/doctor"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/raftnode"
 )

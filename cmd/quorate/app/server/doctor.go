@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/status/doctor"
+	"github.com/quorate/quorate/cmd/quorate/app/doctor"
 )
 
 // runDoctor implements GET /api/v1/doctor.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/mcmp"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/status/statusmetrics"
+	"github.com/quorate/quorate/admin/control/status/statusmetrics"
 	"github.com/quorate/quorate/fsm"
 )
 

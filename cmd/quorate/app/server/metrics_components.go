@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/proxy"
 )
 

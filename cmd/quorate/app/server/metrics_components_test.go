@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/status/statusmetrics"
+	"github.com/quorate/quorate/admin/control/status/statusmetrics"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/metrictest"

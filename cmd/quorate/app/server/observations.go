@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/history/eventlog"
+	"github.com/quorate/quorate/admin/control/history/observation"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/deadworkers"
-	"github.com/quorate/quorate/cmd/quorate/app/history/eventlog"
-	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
+	"github.com/quorate/quorate/admin/control/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
-	"github.com/quorate/quorate/internal/restartgate"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/test/testenv"
 )

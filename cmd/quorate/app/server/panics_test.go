@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/panics"

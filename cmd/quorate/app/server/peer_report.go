@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/admin/control/history/observation"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/deadworkers"
-	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/wiring"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"

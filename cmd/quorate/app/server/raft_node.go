@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/cmd/quorate/app/wiring"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/status/stateview"
+	"github.com/quorate/quorate/admin/control/status/statusline"
 	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
-	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 

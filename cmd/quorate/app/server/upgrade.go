@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/history"
-	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/history"
+	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode"

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/internal/planted"
-	"github.com/quorate/quorate/internal/restartgate"
+	"github.com/quorate/quorate/internal/worker/restartgate"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
+	"github.com/quorate/quorate/admin/control/history/historytest"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/golden"
 )

@@ -18,7 +18,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
+	"github.com/quorate/quorate/admin/control/history/observation"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/buildcache"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/fsm"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/errorrate"
-	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/worker/errorrate"
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 func TestAttemptsAreCountedByOutcomeAndPace(t *testing.T) {

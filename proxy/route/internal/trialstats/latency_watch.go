@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/worker/errorrate"
 )
 
 // A latencyWatch times the requests of a trial until their response headers arrive, and classifies them by

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/internal/clientca"

@@ -1,0 +1,2 @@
+// Package control plans, assesses and commits the changes that operators make.
+package control
