@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // MaxACMEHosts is the maximum number of names in shared.acme.hosts.
@@ -169,8 +171,8 @@ func mask(s string) string {
 	return "*"
 }
 
-func (r *ACMERecord) write(w *writer) { acmeRecordFields.write(w, r) }
-func (r *ACMERecord) read(in *reader) { acmeRecordFields.read(in, r) }
+func (r *ACMERecord) write(w *canonical.Writer) { acmeRecordFields.write(w, r) }
+func (r *ACMERecord) read(in *canonical.Reader) { acmeRecordFields.read(in, r) }
 
 func (r *ACMERecord) withPseudonyms(n Names) *ACMERecord {
 	c := acmeRecordFields.withPseudonyms(r, n)

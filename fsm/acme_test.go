@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"reflect"
 	"testing"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 func acmeSettings(change func(*ACMESettings)) Command {
@@ -61,7 +63,7 @@ func (l *acmeLog) apply(commands ...Command) Result {
 }
 
 func checksumText(s string) string {
-	return digest(0, s, func(*writer) {}).hash().String()
+	return digest(0, s, func(*canonical.Writer) {}).hash().String()
 }
 
 func fullACMERecord(host string) ACMERecord {

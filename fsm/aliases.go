@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
+)
 
 // A worker can have thousands of aliases, and each of its messages lists all of them. The code in
 // this file therefore avoids comparing every alias of a message with every alias of the worker.
@@ -9,11 +13,11 @@ import "slices"
 type aliasPosition struct{ vhost, at int }
 
 // aliasPositions returns the positions of all aliases of n, keyed by lower-case alias.
-func (n *Node) aliasPositions() *tree[aliasPosition] {
-	all := newTree[aliasPosition]()
+func (n *Node) aliasPositions() *cow.Tree[aliasPosition] {
+	all := cow.NewTree[aliasPosition]()
 	for i := range n.VHosts {
 		for at, a := range n.VHosts[i].Aliases {
-			all.put(Lower(a), aliasPosition{n.VHosts[i].ID, at})
+			all.Put(Lower(a), aliasPosition{n.VHosts[i].ID, at})
 		}
 	}
 	return &all
@@ -33,7 +37,7 @@ func (n *Node) findVHost(aliases []string) int {
 	if len(aliases) > 1 {
 		all := n.aliasPositions()
 		for _, a := range aliases[1:] {
-			if p, ok := all.get(Lower(a)); ok {
+			if p, ok := all.Get(Lower(a)); ok {
 				return n.vhostIndexByID(p.vhost)
 			}
 		}
@@ -48,7 +52,7 @@ func (n *Node) vhostIndexByID(id int) int {
 // addAliases adds aliases to n.VHosts[at]. It returns the new index of that virtual host, which
 // changes if an earlier host is merged into it.
 func (n *Node) addAliases(at int, aliases []string, room *capacity, failed *failures) int {
-	var all *tree[aliasPosition]
+	var all *cow.Tree[aliasPosition]
 	for i, a := range aliases {
 		if v := &n.VHosts[at]; i < len(v.Aliases) && v.Aliases[i] == a {
 			continue // common case: the message lists the known aliases in their stored order
@@ -67,9 +71,9 @@ func (n *Node) addAliases(at int, aliases []string, room *capacity, failed *fail
 //
 // The all argument holds the position of every alias of n. addAlias keeps only the positions within
 // n.VHosts[at] up to date.
-func (n *Node) addAlias(at int, alias string, all *tree[aliasPosition], room *capacity, failed *failures) int {
+func (n *Node) addAlias(at int, alias string, all *cow.Tree[aliasPosition], room *capacity, failed *failures) int {
 	v, name := &n.VHosts[at], Lower(alias)
-	had, known := all.get(name)
+	had, known := all.Get(name)
 	if known && had.vhost == v.ID {
 		v.Aliases[had.at] = alias
 		return at
@@ -80,7 +84,7 @@ func (n *Node) addAlias(at int, alias string, all *tree[aliasPosition], room *ca
 			return at
 		}
 	}
-	all.put(name, aliasPosition{v.ID, len(v.Aliases)})
+	all.Put(name, aliasPosition{v.ID, len(v.Aliases)})
 	v.Aliases = append(v.Aliases, alias)
 	if !known {
 		return at

@@ -3,16 +3,18 @@ package fsm
 import (
 	"slices"
 	"testing"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 func TestHoldStoresItsOtherNamesFromSchema10(t *testing.T) {
 	hold := Command{Op: OpHold, Origin: FromOperator, Alias: "a.example", Context: "/", Aliases: []string{"www.a.example", AnyName}}
 	for schema, want := range map[uint16][]string{9: nil, 10: {AnyName, "www.a.example"}} {
 		held := mustAccept(t, raisedState(t, schema), hold)
-		var w writer
+		var w canonical.Writer
 		var decoded []AppHold
 		writeApps(held.AppHolds())(&w)
-		if err := decodeExactly(w.b, func(r *reader) { readApps(&decoded, r) }); err != nil {
+		if err := canonical.DecodeExactly(w.Buffer, func(r *canonical.Reader) { readApps(&decoded, r) }); err != nil {
 			t.Fatal(err)
 		}
 		restored := restoreFrom(t, raisedState(t, schema), held)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // An Application is an element of shared.applications: the settings of the contexts with one path,
@@ -197,14 +199,14 @@ func unsupportedApplicationField(list []Application, version uint16) string {
 // The cost does not depend on the number of elements. The request path should nevertheless use
 // route.Context.Application, which stores the result.
 func (s *State) Application(path Path, aliases []string, balancer string) *Application {
-	hosts, ok := s.applications.get(string(path))
+	hosts, ok := s.applications.Get(string(path))
 	if !ok {
 		return &defaultApplication
 	}
 	list := s.Settings().Applications
 	best, bestRank := 0, 0
 	consider := func(host string, rank int, needsBalancer bool) {
-		candidates, _ := hosts.get(host)
+		candidates, _ := hosts.Get(host)
 		for _, i := range candidates {
 			rank := rank
 			if list[i].Balancer == balancer {
@@ -218,7 +220,7 @@ func (s *State) Application(path Path, aliases []string, balancer string) *Appli
 		}
 	}
 	consider("", 2, false)
-	if _, general := hosts.get(""); !general || hosts.size > 1 {
+	if _, general := hosts.Get(""); !general || hosts.Size > 1 {
 		for _, alias := range aliases {
 			alias = Lower(alias)
 			needsBalancer := s.itemNeedsBalancer(alias, path, aliases, balancer)
@@ -267,7 +269,7 @@ func (a *Application) Matches(aliases []string, balancer string) bool {
 // does not visit the elements of other hosts. Like State.Application, it omits those of another declared site.
 func (s *State) MatchingApplications(path Path, aliases []string, balancer string) iter.Seq[int] {
 	return func(yield func(int) bool) {
-		hosts, ok := s.applications.get(string(path))
+		hosts, ok := s.applications.Get(string(path))
 		if !ok {
 			return
 		}
@@ -283,19 +285,19 @@ func (s *State) MatchingApplications(path Path, aliases []string, balancer strin
 			}
 		}
 		if slices.Contains(aliases, "*") {
-			for positions := range hosts.all() {
+			for positions := range hosts.All() {
 				visit(positions, true)
 			}
 			return
 		}
-		visit(hosts.get(""))
+		visit(hosts.Get(""))
 		for _, alias := range aliases {
 			alias = Lower(alias)
 			needsBalancer = s.itemNeedsBalancer(alias, path, aliases, balancer)
-			visit(hosts.get(alias))
+			visit(hosts.Get(alias))
 			for dot := range len(alias) {
 				if alias[dot] == '.' {
-					visit(hosts.get("*" + alias[dot:]))
+					visit(hosts.Get("*" + alias[dot:]))
 				}
 			}
 		}
@@ -304,27 +306,27 @@ func (s *State) MatchingApplications(path Path, aliases []string, balancer strin
 
 // An applicationIndex maps a context path and then a host, or "" for all hosts, to positions in
 // Settings.Applications.
-type applicationIndex = tree[*tree[[]int]]
+type applicationIndex = cow.Tree[*cow.Tree[[]int]]
 
 func indexApplications(list []Application) applicationIndex {
-	index := newTree[*tree[[]int]]()
+	index := cow.NewTree[*cow.Tree[[]int]]()
 	for i := range list {
 		a := &list[i]
-		hosts, ok := index.get(a.Context)
+		hosts, ok := index.Get(a.Context)
 		if !ok {
-			hosts = new(newTree[[]int]())
-			index.put(a.Context, hosts)
+			hosts = new(cow.NewTree[[]int]())
+			index.Put(a.Context, hosts)
 		}
 		names := a.Hosts
 		if len(names) == 0 {
 			names = []string{""}
 		}
 		for _, name := range names {
-			positions, _ := hosts.get(name)
-			hosts.put(name, append(slices.Clip(positions), i))
+			positions, _ := hosts.Get(name)
+			hosts.Put(name, append(slices.Clip(positions), i))
 		}
-		hosts.freeze()
+		hosts.Freeze()
 	}
-	index.freeze()
+	index.Freeze()
 	return index
 }

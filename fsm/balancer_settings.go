@@ -87,11 +87,11 @@ func (s *State) countSettings(n *Node, delta int) {
 	requested, rank := n.Config.requestedBalancer(), n.Config.settingsRank()
 	for _, f := range balancerFields {
 		key := f.tallyPrefix(requested.Name) + strconv.Itoa(rank) + f.format(&requested)
-		old, _ := s.tallies.get(key)
+		old, _ := s.tallies.Get(key)
 		if workers := old.workers + delta; workers > 0 {
-			s.tallies.put(key, tally{rank, workers, &requested})
+			s.tallies.Put(key, tally{rank, workers, &requested})
 		} else {
-			s.tallies.del(key)
+			s.tallies.Del(key)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func (s *State) countSettings(n *Node, delta int) {
 // of distinct values, not on the number of workers. Without workers, it returns the current balancer.
 func (s *State) majorityOf(f balancerField, current *Balancer) *Balancer {
 	best := tally{example: current}
-	for next := range s.tallies.withPrefix(f.tallyPrefix(current.Name)) {
+	for next := range s.tallies.WithPrefix(f.tallyPrefix(current.Name)) {
 		if best.workers > 0 && next.rank > best.rank {
 			break
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // minRewindMillis is how much older than the state an entry must be to set the state's time back. A
@@ -112,8 +114,8 @@ func clampTimes(moment int64, times ...*int64) (later bool) {
 }
 
 // recordCopies yields a copy of each record of t. The caller can modify t during the iteration.
-func recordCopies[T any](t *tree[record[T]]) iter.Seq[T] {
-	list := slices.Collect(t.all())
+func recordCopies[T any](t *cow.Tree[record[T]]) iter.Seq[T] {
+	list := slices.Collect(t.All())
 	return func(yield func(T) bool) {
 		for _, r := range list {
 			if !yield(*r.value) {

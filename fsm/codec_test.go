@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // fullEntry returns an entry in which every command field is used.
@@ -231,39 +233,39 @@ func TestReadSnapshotRejectsCorruptData(t *testing.T) {
 // of quorate used for encoding.
 func TestWriterMatchesMsgpackPackage(t *testing.T) {
 	var want bytes.Buffer
-	var got writer
+	var got canonical.Writer
 	e := msgpack.NewEncoder(&want)
 	same := func(what string, v any, err error) {
 		t.Helper()
-		if err != nil || !bytes.Equal(got.b, want.Bytes()) {
-			t.Fatalf("%s %v: % x, not % x (%v)", what, v, got.b[:min(len(got.b), 20)], want.Bytes()[:min(want.Len(), 20)], err)
+		if err != nil || !bytes.Equal(got.Buffer, want.Bytes()) {
+			t.Fatalf("%s %v: % x, not % x (%v)", what, v, got.Buffer[:min(len(got.Buffer), 20)], want.Bytes()[:min(want.Len(), 20)], err)
 		}
-		got.b = got.b[:0]
+		got.Buffer = got.Buffer[:0]
 		want.Reset()
 	}
 	for bit := range 64 {
 		for _, near := range []int64{-33, -32, -1, 0, 1} {
 			for _, v := range []int64{1<<bit + near, -1<<bit + near} {
-				got.int(v)
+				got.Int(v)
 				same("int", v, e.EncodeInt(v))
 			}
 		}
 	}
 	for _, n := range []int{0, 1, 15, 16, 31, 32, 255, 256, 1<<16 - 1, 1 << 16} {
-		got.array(n)
+		got.Array(n)
 		same("array", n, e.EncodeArrayLen(n))
 		text := strings.Repeat("é", n/2) + strings.Repeat("x", n%2)
-		got.str(text)
+		got.Str(text)
 		same("string", n, e.EncodeString(text))
 	}
 	id := CommandID{1, 2, 3}
-	got.id(id)
+	got.ID(id)
 	same("id", id, e.EncodeBytes(id[:]))
-	got.bool(true)
+	got.Bool(true)
 	same("bool", true, e.EncodeBool(true))
-	got.bool(false)
+	got.Bool(false)
 	same("bool", false, e.EncodeBool(false))
-	got.null()
+	got.Null()
 	same("nil", nil, e.EncodeNil())
 }
 

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/quorate/quorate/fsm/internal/canonical"
+
 // commandMarksSchema is the schema version from which a command can have commandMarks.
 const commandMarksSchema = 8
 
@@ -16,7 +18,7 @@ type commandMarks struct {
 	isByTeam bool // see State.MarkForTeam
 }
 
-func (m *commandMarks) write(w *writer) {
+func (m *commandMarks) write(w *canonical.Writer) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
 	case m.isByTeam:
@@ -26,33 +28,33 @@ func (m *commandMarks) write(w *writer) {
 	case m.isForOneVersion:
 		optional = 1
 	}
-	w.array(3 + optional)
-	w.bool(m.isForZone)
-	w.bool(m.hidden.isRollback)
-	w.int(int64(m.hidden.mode))
+	w.Array(3 + optional)
+	w.Bool(m.isForZone)
+	w.Bool(m.hidden.isRollback)
+	w.Int(int64(m.hidden.mode))
 	if optional > 0 {
-		w.bool(m.isForOneVersion)
+		w.Bool(m.isForOneVersion)
 	}
 	if optional > 1 {
-		w.int(m.idle)
+		w.Int(m.idle)
 	}
 	if optional > 2 {
-		w.bool(m.isByTeam)
+		w.Bool(m.isByTeam)
 	}
 }
 
-func (m *commandMarks) read(r *reader) {
-	optional := r.arrayWithUpTo(3, 3)
-	m.isForZone = r.bool()
-	m.hidden.isRollback = r.bool()
-	m.hidden.mode = HoldMode(r.boundedInt(int64(HoldAll)))
+func (m *commandMarks) read(r *canonical.Reader) {
+	optional := r.ArrayWithUpTo(3, 3)
+	m.isForZone = r.Bool()
+	m.hidden.isRollback = r.Bool()
+	m.hidden.mode = HoldMode(r.BoundedInt(int64(HoldAll)))
 	if optional > 0 {
-		m.isForOneVersion = r.bool()
+		m.isForOneVersion = r.Bool()
 	}
 	if optional > 1 {
-		m.idle = r.int()
+		m.idle = r.Int()
 	}
 	if optional > 2 {
-		m.isByTeam = r.bool()
+		m.isByTeam = r.Bool()
 	}
 }

@@ -293,10 +293,10 @@ func printState(s *State) string {
 	for _, x := range s.Balancers() {
 		fmt.Fprintf(&b, "balancer %s #%d cookie %s\n", x.Name, x.Number, x.Cookie)
 	}
-	for m := range s.tombstones.all() {
+	for m := range s.tombstones.All() {
 		fmt.Fprintf(&b, "remembers %s in %q\n", m.value.Route, m.value.Domain)
 	}
-	for r := range s.intents.all() {
+	for r := range s.intents.All() {
 		i := r.value
 		if i.Left != 0 {
 			fmt.Fprintf(&b, "intent for %s, which is gone:%s", i.Route, printHold(i.Hold))
@@ -345,28 +345,28 @@ func checkState(t testing.TB, s *State) {
 		t.Fatalf("hash %s, after a snapshot %s", s.Hash(), again.Hash())
 	}
 	for name, sizes := range map[string][2]int{
-		"numbers":   {s.byNumber.size, again.byNumber.size},
-		"addresses": {s.byAddress.size, again.byAddress.size},
-		"members":   {s.members.size, again.members.size},
-		"tallies":   {s.tallies.size, again.tallies.size},
-		"origins":   {s.byOrigin.size, again.byOrigin.size},
+		"numbers":   {s.byNumber.Size, again.byNumber.Size},
+		"addresses": {s.byAddress.Size, again.byAddress.Size},
+		"members":   {s.members.Size, again.members.Size},
+		"tallies":   {s.tallies.Size, again.tallies.Size},
+		"origins":   {s.byOrigin.Size, again.byOrigin.Size},
 		"outages":   {s.outages.bytes, again.outages.bytes},
-		"removed":   {s.removed.size, again.removed.size},
-		"lingering": {s.lingering.size, again.lingering.size},
-		"remembers": {s.tombstonesByTime.size, again.tombstonesByTime.size},
+		"removed":   {s.removed.Size, again.removed.Size},
+		"lingering": {s.lingering.Size, again.lingering.Size},
+		"remembers": {s.tombstonesByTime.Size, again.tombstonesByTime.Size},
 		"seen":      {s.dedupe.len(), again.dedupe.len()},
-		"left":      {s.orphanedIntents.size, again.orphanedIntents.size},
-		"balancers": {s.balancers.size, s.members.size},
-		"nodes":     {s.nodes.size, s.byNumber.size},
-		"live":      {s.nodes.size, s.byAddress.size + s.removed.size},
-		"memories":  {s.tombstones.size, s.tombstonesByTime.size},
+		"left":      {s.orphanedIntents.Size, again.orphanedIntents.Size},
+		"balancers": {s.balancers.Size, s.members.Size},
+		"nodes":     {s.nodes.Size, s.byNumber.Size},
+		"live":      {s.nodes.Size, s.byAddress.Size + s.removed.Size},
+		"memories":  {s.tombstones.Size, s.tombstonesByTime.Size},
 	} {
 		if sizes[0] != sizes[1] {
 			t.Fatalf("index %s: %d and %d", name, sizes[0], sizes[1])
 		}
 	}
-	if d := &s.departures; d.byTime.size != d.byWorker.size || d.bySize.size != d.byWorker.size {
-		t.Fatalf("%d workers have departures, %d by time and %d by size", d.byWorker.size, d.byTime.size, d.bySize.size)
+	if d := &s.departures; d.byTime.Size != d.byWorker.Size || d.bySize.Size != d.byWorker.Size {
+		t.Fatalf("%d workers have departures, %d by time and %d by size", d.byWorker.Size, d.byTime.Size, d.bySize.Size)
 	}
 	if s.Schema() >= departuresSchema && s.departures.bytes != again.departures.bytes {
 		t.Fatalf("%d bytes of departures, after a snapshot %d", s.departures.bytes, again.departures.bytes)

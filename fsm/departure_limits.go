@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // Departures are limited by their size, which counts a fixed overhead for each part in addition to the
@@ -24,25 +26,25 @@ const (
 
 // departureRecords holds the departures of all workers, with the indexes that their limits need.
 type departureRecords struct {
-	byWorker tree[record[departureList]]
-	byTime   timeIndex      // workers by their latest departure
-	bySize   tree[JVMRoute] // see sizeKey
+	byWorker cow.Tree[record[departureList]]
+	byTime   cow.TimeIndex      // workers by their latest departure
+	bySize   cow.Tree[JVMRoute] // see sizeKey
 	bytes    int
 }
 
 func newDepartureRecords() departureRecords {
-	return departureRecords{byWorker: newTree[record[departureList]](), byTime: timeIndex{newTree[string]()}, bySize: newTree[JVMRoute]()}
+	return departureRecords{byWorker: cow.NewTree[record[departureList]](), byTime: cow.TimeIndex{cow.NewTree[string]()}, bySize: cow.NewTree[JVMRoute]()}
 }
 
 func (r *departureRecords) freeze() {
-	r.byWorker.freeze()
-	r.byTime.freeze()
-	r.bySize.freeze()
+	r.byWorker.Freeze()
+	r.byTime.Freeze()
+	r.bySize.Freeze()
 }
 
 // sizeKey sorts the largest list first, and the oldest of equally large ones.
 func sizeKey(r JVMRoute, size int, latest int64) string {
-	return numberKey(int64(maxDepartureBytes-size)) + timeKey(latest, string(r))
+	return numberKey(int64(maxDepartureBytes-size)) + cow.TimeKey(latest, string(r))
 }
 
 func (l departureList) size() (size int) {
@@ -104,10 +106,10 @@ func (l departureList) withoutOldest(n int) departureList {
 // which few sessions need, and then the largest, so that large workers cannot displace the others.
 func (s *State) trimDepartures() {
 	for s.departures.bytes > maxDepartureBytes {
-		oldest, at := s.departures.byTime.first()
+		oldest, at := s.departures.byTime.First()
 		evicted := JVMRoute(oldest)
 		if s.Time()-at <= hourMillis {
-			evicted, _ = s.departures.bySize.firstWithPrefix("")
+			evicted, _ = s.departures.bySize.FirstWithPrefix("")
 		}
 		s.putDepartures(evicted, nil)
 	}

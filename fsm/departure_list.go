@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
+)
 
 // A departureList is the record of one worker's departures. Its methods never modify it.
 type departureList []*Departure
@@ -127,56 +131,56 @@ func (l departureList) withPseudonyms(n Names) departureList {
 	})
 }
 
-func (l departureList) write(w *writer) {
-	w.array(len(l))
+func (l departureList) write(w *canonical.Writer) {
+	w.Array(len(l))
 	for _, d := range l {
-		w.array(6)
-		w.str(string(d.Worker))
-		w.str(d.Address)
-		w.str(d.Balancer)
-		w.bool(d.Static)
-		writeStrings(w, d.Aliases)
-		w.array(len(d.Contexts))
+		w.Array(6)
+		w.Str(string(d.Worker))
+		w.Str(d.Address)
+		w.Str(d.Balancer)
+		w.Bool(d.Static)
+		canonical.WriteStrings(w, d.Aliases)
+		w.Array(len(d.Contexts))
 		for _, c := range d.Contexts {
-			w.array(4)
-			w.str(string(c.Path))
-			w.int(c.Since)
-			w.bool(c.Expired)
-			w.bool(c.Retired)
+			w.Array(4)
+			w.Str(string(c.Path))
+			w.Int(c.Since)
+			w.Bool(c.Expired)
+			w.Bool(c.Retired)
 		}
 	}
 }
 
-func readDepartures(l *departureList, r *reader) {
-	*l = readList(r, func() *Departure { return readDeparture(r) })
-	if r.err == nil && len(*l) == 0 {
-		r.err = errNotCanonical
+func readDepartures(l *departureList, r *canonical.Reader) {
+	*l = canonical.ReadList(r, func() *Departure { return readDeparture(r) })
+	if r.Err == nil && len(*l) == 0 {
+		r.Err = canonical.ErrNotCanonical
 	}
 }
 
-func readDeparture(r *reader) *Departure {
+func readDeparture(r *canonical.Reader) *Departure {
 	d := new(Departure)
-	r.array(6)
-	d.Worker = JVMRoute(r.str())
-	d.Address = r.str()
-	d.Balancer = r.str()
-	d.Static = r.bool()
-	d.Aliases = readStrings[string](r)
-	d.Contexts = readList(r, func() DepartedContext { return readDepartedContext(r) })
-	if r.err == nil && len(d.Contexts) == 0 {
-		r.err = errNotCanonical
+	r.Array(6)
+	d.Worker = JVMRoute(r.Str())
+	d.Address = r.Str()
+	d.Balancer = r.Str()
+	d.Static = r.Bool()
+	d.Aliases = canonical.ReadStrings[string](r)
+	d.Contexts = canonical.ReadList(r, func() DepartedContext { return readDepartedContext(r) })
+	if r.Err == nil && len(d.Contexts) == 0 {
+		r.Err = canonical.ErrNotCanonical
 	}
 	return d
 }
 
-func readDepartedContext(r *reader) (c DepartedContext) {
-	r.array(4)
-	c.Path = Path(r.str())
-	c.Since = r.int()
-	c.Expired = r.bool()
-	c.Retired = r.bool()
-	if r.err == nil && c.Since <= 0 {
-		r.err = errNotCanonical
+func readDepartedContext(r *canonical.Reader) (c DepartedContext) {
+	r.Array(4)
+	c.Path = Path(r.Str())
+	c.Since = r.Int()
+	c.Expired = r.Bool()
+	c.Retired = r.Bool()
+	if r.Err == nil && c.Since <= 0 {
+		r.Err = canonical.ErrNotCanonical
 	}
 	return c
 }

@@ -33,7 +33,7 @@ type DepartedContext struct {
 // Departures yields all departures, sorted by worker. The caller must not modify them.
 func (s *State) Departures() iter.Seq[*Departure] {
 	return func(yield func(*Departure) bool) {
-		for r := range s.departures.byWorker.all() {
+		for r := range s.departures.byWorker.All() {
 			for _, d := range *r.value {
 				if !yield(d) {
 					return
@@ -46,7 +46,7 @@ func (s *State) Departures() iter.Seq[*Departure] {
 // DeparturesOf returns the departures of a worker, registered or not, without allocating. The caller must
 // not modify them. Successive states share those that have not changed.
 func (s *State) DeparturesOf(r JVMRoute) []*Departure {
-	stored, ok := s.departures.byWorker.get(string(r))
+	stored, ok := s.departures.byWorker.Get(string(r))
 	if !ok {
 		return nil
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 func onLocalhost(op Op, w JVMRoute, paths ...Path) Command {
@@ -245,11 +247,11 @@ func BenchmarkRedeployment(b *testing.B) {
 }
 
 func TestSnapshotBeforeSchema8CannotHaveDepartures(t *testing.T) {
-	w := new(writer)
+	w := new(canonical.Writer)
 	departureList(undeployedShop(t, 8).DeparturesOf("w1")).write(w)
 	for schema, isValid := range map[uint16]bool{7: false, 8: true} {
 		s := *raisedState(t, schema)
-		err := s.readRecord(kindDepartures, w.b)
+		err := s.readRecord(kindDepartures, w.Buffer)
 		if (err == nil) != isValid {
 			t.Errorf("schema %d: the error is %v", schema, err)
 		}
@@ -257,19 +259,19 @@ func TestSnapshotBeforeSchema8CannotHaveDepartures(t *testing.T) {
 }
 
 func decodeDepartures(b []byte) error {
-	return decodeExactly(b, func(r *reader) { readDepartures(new(departureList), r) })
+	return canonical.DecodeExactly(b, func(r *canonical.Reader) { readDepartures(new(departureList), r) })
 }
 
 func TestTruncatedDeparturesReportTheEndOfTheInput(t *testing.T) {
-	w := new(writer)
+	w := new(canonical.Writer)
 	departureList(undeployedShop(t, 8).DeparturesOf("w1")).write(w)
-	if err := decodeDepartures(w.b); err != nil {
+	if err := decodeDepartures(w.Buffer); err != nil {
 		t.Fatal(err)
 	}
-	for n := range len(w.b) {
-		err := decodeDepartures(w.b[:n])
+	for n := range len(w.Buffer) {
+		err := decodeDepartures(w.Buffer[:n])
 		if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Errorf("%d of %d bytes: got %v, want the end of the input", n, len(w.b), err)
+			t.Errorf("%d of %d bytes: got %v, want the end of the input", n, len(w.Buffer), err)
 		}
 	}
 }
@@ -280,10 +282,10 @@ func TestIncompleteDeparturesAreNotCanonical(t *testing.T) {
 		"no contexts":   {{Worker: "w1"}},
 		"no time":       {{Worker: "w1", Contexts: []DepartedContext{{Path: "/shop"}}}},
 	} {
-		w := new(writer)
+		w := new(canonical.Writer)
 		list.write(w)
-		if err := decodeDepartures(w.b); !errors.Is(err, errNotCanonical) {
-			t.Errorf("%s: got %v, want %v", name, err, errNotCanonical)
+		if err := decodeDepartures(w.Buffer); !errors.Is(err, canonical.ErrNotCanonical) {
+			t.Errorf("%s: got %v, want %v", name, err, canonical.ErrNotCanonical)
 		}
 	}
 }

@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // A Disclosure is how much a reader learns of the values in rules and health checks: those of request
@@ -73,9 +75,9 @@ func (s *State) AssumingValuesOf(proposed *Settings) *State {
 // items keep their order.
 func assumeItems[R any](fields fieldTable[R], items, masked, plain []R) {
 	encode := func(item *R) string {
-		var w writer
+		var w canonical.Writer
 		fields.write(&w, item)
-		return string(w.b)
+		return string(w.Buffer)
 	}
 	type candidate struct {
 		masked string

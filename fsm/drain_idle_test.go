@@ -1,6 +1,10 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
+)
 
 func drainUntilIdle(route JVMRoute, context Path, ms int64) Command {
 	c := Command{Op: OpDrain, Origin: FromOperator, Route: route, Context: context}
@@ -41,11 +45,11 @@ func TestIdleTimeSurvivesTheCodecs(t *testing.T) {
 		t.Errorf("decoded %+v, %v", entry, err)
 	}
 
-	var w writer
+	var w canonical.Writer
 	var decoded Hold
 	want := Hold{Mode: HoldDrain, Idle: 1234}
 	want.write(&w)
-	if err := decodeExactly(w.b, decoded.read); err != nil || decoded != want {
+	if err := canonical.DecodeExactly(w.Buffer, decoded.read); err != nil || decoded != want {
 		t.Errorf("decoded %+v, %v", decoded, err)
 	}
 }

@@ -1,13 +1,14 @@
 package fsm
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // Size limits of an entry and a command. The largest commands come from a restore, where one
@@ -39,12 +40,12 @@ func EncodeEntry(e Entry) ([]byte, error) {
 	w := getScratch()
 	defer scratchPool.Put(w)
 	e.write(w)
-	n := len(w.b)
+	n := len(w.Buffer)
 	if n+4 > MaxEntryBytes {
 		return nil, fmt.Errorf("encode entry of %d commands: %d bytes: %w", len(e.Commands), n+4, ErrTooLarge)
 	}
 	b := make([]byte, n, n+4)
-	copy(b, w.b)
+	copy(b, w.Buffer)
 	return binary.BigEndian.AppendUint32(b, checksum(b)), nil
 }
 
@@ -63,57 +64,42 @@ func DecodeEntry(b []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("decode entry: %w", ErrChecksum)
 	}
 	var e Entry
-	if err := decodeExactly(body, e.read); err != nil {
+	if err := canonical.DecodeExactly(body, e.read); err != nil {
 		return Entry{Schema: e.Schema}, fmt.Errorf("decode entry: %w", err)
 	}
 	return e, nil
 }
 
-// decodeExactly calls read to decode one value, and fails unless that consumes all of b.
-func decodeExactly(b []byte, read func(*reader)) error {
-	in := bytes.NewReader(b)
-	d := msgpack.GetDecoder()
-	defer msgpack.PutDecoder(d)
-	d.Reset(in)
-	r := reader{d: d, names: internCachePool.Get().(*internCache)}
-	defer internCachePool.Put(r.names)
-	read(&r)
-	if r.err == nil && in.Len() > 0 {
-		r.err = fmt.Errorf("%d trailing bytes: %w", in.Len(), errNotCanonical)
-	}
-	return r.err
-}
-
 // isSupportedSchema reports whether this binary can decode and apply a schema version.
 func isSupportedSchema(version uint16) bool { return version >= 1 && version <= SchemaVersion }
 
-func (e *Entry) write(w *writer) {
-	w.array(3)
-	w.int(int64(e.Schema))
-	w.int(e.Time)
-	w.array(len(e.Commands))
+func (e *Entry) write(w *canonical.Writer) {
+	w.Array(3)
+	w.Int(int64(e.Schema))
+	w.Int(e.Time)
+	w.Array(len(e.Commands))
 	for i := range e.Commands {
 		e.Commands[i].write(w)
 	}
 }
 
-func (e *Entry) read(r *reader) {
-	n := r.arrayLen()
-	e.Schema = uint16(r.boundedInt(1<<16 - 1))
-	if r.err == nil && !isSupportedSchema(e.Schema) {
-		r.err = fmt.Errorf("schema version %d (this binary supports up to %d): %w", e.Schema, SchemaVersion, ErrSchema)
+func (e *Entry) read(r *canonical.Reader) {
+	n := r.ArrayLen()
+	e.Schema = uint16(r.BoundedInt(1<<16 - 1))
+	if r.Err == nil && !isSupportedSchema(e.Schema) {
+		r.Err = fmt.Errorf("schema version %d (this binary supports up to %d): %w", e.Schema, SchemaVersion, ErrSchema)
 	}
-	if r.err == nil && n != 3 {
-		r.err = fmt.Errorf("entry has %d fields: %w", n, errNotCanonical)
+	if r.Err == nil && n != 3 {
+		r.Err = fmt.Errorf("entry has %d fields: %w", n, canonical.ErrNotCanonical)
 	}
-	e.Time = r.int()
-	e.Commands = readList(r, func() (c Command) { c.read(r); return })
-	if why := e.unsupportedField(); r.err == nil && why != "" {
-		r.err = fmt.Errorf("%s: %w", why, errNotCanonical)
+	e.Time = r.Int()
+	e.Commands = canonical.ReadList(r, func() (c Command) { c.read(r); return })
+	if why := e.unsupportedField(); r.Err == nil && why != "" {
+		r.Err = fmt.Errorf("%s: %w", why, canonical.ErrNotCanonical)
 	}
 }
 
-func (c *Command) write(w *writer) {
+func (c *Command) write(w *canonical.Writer) {
 	// The optional elements are the payload if the operation has one, and otherwise the page and the marks.
 	payload := c.Op.definition().payload
 	optional := 0
@@ -127,80 +113,80 @@ func (c *Command) write(w *writer) {
 	case c.Page != "":
 		optional = 1
 	}
-	w.array(20 + optional)
-	w.id(c.ID)
-	w.int(int64(c.Origin))
-	w.str(c.Replica)
-	w.str(c.Source)
-	w.int(int64(c.Op))
-	w.str(string(c.Route))
-	w.bool(c.Whole)
+	w.Array(20 + optional)
+	w.ID(c.ID)
+	w.Int(int64(c.Origin))
+	w.Str(c.Replica)
+	w.Str(c.Source)
+	w.Int(int64(c.Op))
+	w.Str(string(c.Route))
+	w.Bool(c.Whole)
 	if c.Config == nil {
-		w.null()
+		w.Null()
 	} else {
 		c.Config.write(w)
 	}
-	writeStrings(w, c.Aliases)
-	writeStrings(w, c.Contexts)
-	w.int(int64(c.Load))
-	writeStrings(w, c.Gone)
-	w.str(c.By)
-	w.str(c.Reason)
-	w.str(c.Alias)
-	w.str(string(c.Context))
-	w.str(c.ClusterID)
+	canonical.WriteStrings(w, c.Aliases)
+	canonical.WriteStrings(w, c.Contexts)
+	w.Int(int64(c.Load))
+	canonical.WriteStrings(w, c.Gone)
+	w.Str(c.By)
+	w.Str(c.Reason)
+	w.Str(c.Alias)
+	w.Str(string(c.Context))
+	w.Str(c.ClusterID)
 	if c.Settings == nil {
-		w.null()
+		w.Null()
 	} else {
 		c.Settings.write(w)
 	}
-	w.int(int64(c.Version))
-	w.str(c.ReplicaID)
+	w.Int(int64(c.Version))
+	w.Str(c.ReplicaID)
 	switch {
 	case optional > 0 && payload != nil:
 		payload.write(w, c)
 	case optional > 0:
-		w.str(c.Page)
+		w.Str(c.Page)
 	}
 	if optional > 1 {
 		c.marks.write(w)
 	}
 }
 
-func (c *Command) read(r *reader) {
-	optional := r.arrayWithUpTo(20, 2)
-	r.bytes(c.ID[:])
-	c.Origin = Origin(r.boundedInt(255))
-	c.Replica = r.internedStr()
-	c.Source = r.internedStr()
-	c.Op = Op(r.boundedInt(255))
-	c.Route = JVMRoute(r.str())
-	c.Whole = r.bool()
-	if !r.skipNil() {
+func (c *Command) read(r *canonical.Reader) {
+	optional := r.ArrayWithUpTo(20, 2)
+	r.Bytes(c.ID[:])
+	c.Origin = Origin(r.BoundedInt(255))
+	c.Replica = r.InternedStr()
+	c.Source = r.InternedStr()
+	c.Op = Op(r.BoundedInt(255))
+	c.Route = JVMRoute(r.Str())
+	c.Whole = r.Bool()
+	if !r.SkipNil() {
 		c.Config = new(NodeConfig)
 		c.Config.read(r)
 	}
-	c.Aliases = readStrings[string](r)
-	c.Contexts = readStrings[Path](r)
-	c.Load = int(r.int())
-	c.Gone = readStrings[JVMRoute](r)
-	c.By = r.str()
-	c.Reason = r.str()
-	c.Alias = r.str()
-	c.Context = Path(r.str())
-	c.ClusterID = r.str()
-	if !r.skipNil() {
+	c.Aliases = canonical.ReadStrings[string](r)
+	c.Contexts = canonical.ReadStrings[Path](r)
+	c.Load = int(r.Int())
+	c.Gone = canonical.ReadStrings[JVMRoute](r)
+	c.By = r.Str()
+	c.Reason = r.Str()
+	c.Alias = r.Str()
+	c.Context = Path(r.Str())
+	c.ClusterID = r.Str()
+	if !r.SkipNil() {
 		c.Settings = new(Settings)
 		c.Settings.read(r)
 	}
-	c.Version = uint16(r.boundedInt(1<<16 - 1))
-	c.ReplicaID = r.str()
+	c.Version = uint16(r.BoundedInt(1<<16 - 1))
+	c.ReplicaID = r.Str()
 	payload := c.Op.definition().payload
 	switch {
 	case optional > 0 && payload != nil:
 		*c = payload.read(r, *c)
 	case optional > 0:
-		c.Page = r.str()
+		c.Page = r.Str()
 	}
 	if optional > 1 {
 		c.marks.read(r)
@@ -213,13 +199,13 @@ func (c *Command) EncodeMsgpack(e *msgpack.Encoder) error {
 	w := getScratch()
 	defer scratchPool.Put(w)
 	c.write(w)
-	_, err := e.Writer().Write(w.b)
+	_, err := e.Writer().Write(w.Buffer)
 	return err
 }
 
 // DecodeMsgpack decodes the output of EncodeMsgpack.
 func (c *Command) DecodeMsgpack(d *msgpack.Decoder) error {
-	r := reader{d: d}
-	c.read(&r)
-	return r.err
+	r := canonical.NewReader(d)
+	c.read(r)
+	return r.Err
 }

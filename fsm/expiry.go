@@ -23,11 +23,11 @@ func (s *State) Due() int64 {
 			due = at + after
 		}
 	}
-	_, at := s.removed.first()
+	_, at := s.removed.First()
 	soonest(at, s.removeDelay())
-	_, at = s.lingering.first()
+	_, at = s.lingering.First()
 	soonest(at, 0)
-	_, at = s.tombstonesByTime.first()
+	_, at = s.tombstonesByTime.First()
 	soonest(at, tombstoneMillis)
 	_, at = s.firstExpiringToken()
 	soonest(at, expiredTokenMillis)
@@ -38,13 +38,13 @@ func (s *State) Due() int64 {
 // does not grow with the size of the state.
 func (s *State) expire(r *Result) {
 	now := s.Time()
-	for name, at := s.removed.first(); at != 0 && at+s.removeDelay() <= now; name, at = s.removed.first() {
+	for name, at := s.removed.First(); at != 0 && at+s.removeDelay() <= now; name, at = s.removed.First() {
 		s.purgeNode(s.Node(JVMRoute(name)), r)
 	}
-	for name, at := s.lingering.first(); at != 0 && at <= now; name, at = s.lingering.first() {
+	for name, at := s.lingering.First(); at != 0 && at <= now; name, at = s.lingering.First() {
 		s.expireLingering(s.Node(JVMRoute(name)), r)
 	}
-	for name, at := s.tombstonesByTime.first(); at != 0 && at+tombstoneMillis <= now; name, at = s.tombstonesByTime.first() {
+	for name, at := s.tombstonesByTime.First(); at != 0 && at+tombstoneMillis <= now; name, at = s.tombstonesByTime.First() {
 		s.dropTombstone(JVMRoute(name))
 		r.nodeChanged(JVMRoute(name))
 	}
@@ -75,7 +75,7 @@ func (s *State) purgeNode(n *Node, r *Result) {
 
 // dropBalancerIfEmpty deletes a balancer that has no nodes.
 func (s *State) dropBalancerIfEmpty(name string, r *Result) {
-	if count, _ := s.members.get(name); count == 0 && s.Balancer(name) != nil {
+	if count, _ := s.members.Get(name); count == 0 && s.Balancer(name) != nil {
 		s.dropBalancer(name)
 		r.balancerChanged(name)
 	}
@@ -98,22 +98,22 @@ func (s *State) expireLingering(n *Node, r *Result) {
 // deleting the oldest first.
 
 func (s *State) trimRemoved(r *Result) {
-	for s.exceedsMaxWorkers(s.removed.size) {
-		name, _ := s.removed.first()
+	for s.exceedsMaxWorkers(s.removed.Size) {
+		name, _ := s.removed.First()
 		s.purgeNode(s.Node(JVMRoute(name)), r)
 	}
 }
 
 func (s *State) trimTombstones(r *Result) {
-	for s.exceedsMaxWorkers(s.tombstones.size) {
-		name, _ := s.tombstonesByTime.first()
+	for s.exceedsMaxWorkers(s.tombstones.Size) {
+		name, _ := s.tombstonesByTime.First()
 		s.dropTombstone(JVMRoute(name))
 		r.nodeChanged(JVMRoute(name))
 	}
 }
 
 func (s *State) trimIntents(r *Result) {
-	for s.exceedsMaxWorkers(s.orphanedIntents.size) {
+	for s.exceedsMaxWorkers(s.orphanedIntents.Size) {
 		i := s.intentToEvict()
 		s.dropIntent(i)
 		if s.Schema() >= derivedSchema && i.isByOperator() {
@@ -125,13 +125,13 @@ func (s *State) trimIntents(r *Result) {
 // intentToEvict returns the oldest Intent of an absent worker. Those of rollouts precede those of operators.
 func (s *State) intentToEvict() *Intent {
 	if s.Schema() >= derivedSchema {
-		for name := range s.orphanedIntents.all() {
+		for name := range s.orphanedIntents.All() {
 			if i := s.Intent(JVMRoute(name)); !i.isByOperator() {
 				return i
 			}
 		}
 	}
-	name, _ := s.orphanedIntents.first()
+	name, _ := s.orphanedIntents.First()
 	return s.Intent(JVMRoute(name))
 }
 

@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
+)
 
 // A fieldTable describes the fields of a record type R, one fieldSpec per field. Encoding,
 // validation, comparison and copying all iterate over the table, so none of them can miss a new
@@ -10,8 +14,8 @@ type fieldTable[R any] []fieldSpec[R]
 // A fieldSpec holds the operations on one field of R.
 type fieldSpec[R any] struct {
 	key      string
-	write    func(*writer, *R)
-	read     func(*reader, *R)
+	write    func(*canonical.Writer, *R)
+	read     func(*canonical.Reader, *R)
 	check    func(*R) string // returns why the value is invalid, or ""
 	text     func(*R) string // formats the value for display
 	same     func(a, b *R) bool
@@ -37,8 +41,8 @@ func sinceSchema[R any](version uint16, group fieldTable[R]) fieldSpec[R] {
 // A fieldCodec holds the operations on values of type T. The functions same, size, clone and rename
 // are optional.
 type fieldCodec[T any] struct {
-	write  func(*writer, T)
-	read   func(*reader) T
+	write  func(*canonical.Writer, T)
+	read   func(*canonical.Reader) T
 	text   func(T) string
 	same   func(a, b T) bool // if nil, values are compared by their text
 	size   func(T) int
@@ -52,8 +56,8 @@ type fieldCodec[T any] struct {
 func newField[R, T any](key string, at func(*R) *T, k fieldCodec[T], first T, wrong func(T) string) fieldSpec[R] {
 	l := fieldSpec[R]{
 		key:    key,
-		write:  func(w *writer, r *R) { k.write(w, *at(r)) },
-		read:   func(in *reader, r *R) { *at(r) = k.read(in) },
+		write:  func(w *canonical.Writer, r *R) { k.write(w, *at(r)) },
+		read:   func(in *canonical.Reader, r *R) { *at(r) = k.read(in) },
 		check:  func(*R) string { return "" },
 		text:   func(r *R) string { return k.text(*at(r)) },
 		size:   func(*R) int { return 0 },
@@ -94,11 +98,11 @@ func (t fieldTable[R]) yieldFields(yield func(*fieldSpec[R]) bool) bool {
 	return true
 }
 
-func (t fieldTable[R]) write(w *writer, r *R) {
+func (t fieldTable[R]) write(w *canonical.Writer, r *R) {
 	if last := &t[len(t)-1]; last.since > 0 && last.group.same(r, last.zero) {
 		t = t[:len(t)-1]
 	}
-	w.array(len(t))
+	w.Array(len(t))
 	for i := range t {
 		if t[i].group != nil {
 			t[i].group.write(w, r)
@@ -108,10 +112,10 @@ func (t fieldTable[R]) write(w *writer, r *R) {
 	}
 }
 
-func (t fieldTable[R]) read(in *reader, r *R) {
+func (t fieldTable[R]) read(in *canonical.Reader, r *R) {
 	if last := len(t) - 1; t[last].since == 0 {
-		in.array(len(t))
-	} else if !in.arrayWithOptional(last) {
+		in.Array(len(t))
+	} else if !in.ArrayWithOptional(last) {
 		t = t[:last]
 	}
 	for i := range t {

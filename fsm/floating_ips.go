@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // MaxFloatingIPs is the maximum number of addresses in shared.floating_ips.
@@ -60,22 +62,22 @@ func (s *State) putFloatingHolders(list []FloatingIP) {
 	s.sum = s.sum.add(s.floating.sum)
 }
 
-func writeFloatingHolders(list []FloatingIP) func(*writer) {
-	return func(w *writer) {
-		w.array(len(list))
+func writeFloatingHolders(list []FloatingIP) func(*canonical.Writer) {
+	return func(w *canonical.Writer) {
+		w.Array(len(list))
 		for _, f := range list {
-			w.array(4)
-			w.str(f.Address)
-			w.str(f.Holder)
-			w.int(int64(f.Generation))
-			w.int(f.Since)
+			w.Array(4)
+			w.Str(f.Address)
+			w.Str(f.Holder)
+			w.Int(int64(f.Generation))
+			w.Int(f.Since)
 		}
 	}
 }
 
-func readFloatingHolders(list *[]FloatingIP, r *reader) {
-	*list = readList(r, func() FloatingIP {
-		r.array(4)
-		return FloatingIP{Address: r.str(), Holder: r.str(), Generation: int(r.int()), Since: r.int()}
+func readFloatingHolders(list *[]FloatingIP, r *canonical.Reader) {
+	*list = canonical.ReadList(r, func() FloatingIP {
+		r.Array(4)
+		return FloatingIP{Address: r.Str(), Holder: r.Str(), Generation: int(r.Int()), Since: r.Int()}
 	})
 }

@@ -1,6 +1,10 @@
 package fsm
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
+)
 
 // A change of the shared settings replaces all of them, so it must not follow a change that its author has
 // not seen. The leader checks that before it appends the entry.
@@ -16,7 +20,7 @@ func (s *State) Guard(c *Command) {
 	sum := s.settings.sum
 	for _, n := range s.Nodes() {
 		if n.Config.Fixed && n.Removed == 0 {
-			sum = sum.add(digest(kindNode, string(n.Route), func(w *writer) { n.write(w, s.Schema()) }))
+			sum = sum.add(digest(kindNode, string(n.Route), func(w *canonical.Writer) { n.write(w, s.Schema()) }))
 		}
 	}
 	c.ReplicaID = guardPrefix + sum.hash().String()

@@ -6,6 +6,8 @@ import (
 	"encoding/hex"
 	"math/bits"
 	"sync"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // A Hash is the fingerprint of a whole state. All replicas have the same hash at the same log
@@ -73,16 +75,16 @@ type record[T any] struct {
 
 // scratchPool holds reusable encoding buffers, which saves Apply one allocation per record. Reuse
 // does not affect any result, so Apply stays deterministic.
-var scratchPool = sync.Pool{New: func() any { return new(writer) }}
+var scratchPool = sync.Pool{New: func() any { return new(canonical.Writer) }}
 
-func getScratch() *writer {
-	w := scratchPool.Get().(*writer)
-	w.b = w.b[:0]
+func getScratch() *canonical.Writer {
+	w := scratchPool.Get().(*canonical.Writer)
+	w.Buffer = w.Buffer[:0]
 	return w
 }
 
 // digest returns a record's contribution to the hash of s. It returns zero during a Replay.
-func (s *State) digest(kind byte, key string, value func(*writer)) hashSum {
+func (s *State) digest(kind byte, key string, value func(*canonical.Writer)) hashSum {
 	if s.unhashed {
 		return hashSum{}
 	}
@@ -91,12 +93,12 @@ func (s *State) digest(kind byte, key string, value func(*writer)) hashSum {
 
 // digest returns the first 128 bits of the SHA-256 of the kind, the length-prefixed key and the
 // canonical encoding of the value.
-func digest(kind byte, key string, value func(*writer)) hashSum {
+func digest(kind byte, key string, value func(*canonical.Writer)) hashSum {
 	w := getScratch()
 	defer scratchPool.Put(w)
-	w.b = append(binary.BigEndian.AppendUint32(append(w.b, kind), uint32(len(key))), key...)
+	w.Buffer = append(binary.BigEndian.AppendUint32(append(w.Buffer, kind), uint32(len(key))), key...)
 	value(w)
-	h := sha256.Sum256(w.b)
+	h := sha256.Sum256(w.Buffer)
 	return hashSum{binary.BigEndian.Uint64(h[:8]), binary.BigEndian.Uint64(h[8:16])}
 }
 
@@ -109,31 +111,31 @@ func (s *State) Hash() Hash { return s.sum.hash() }
 // maintained incrementally.
 func (s *State) HashFromNothing() Hash {
 	var total hashSum
-	s.eachRecord(func(kind byte, key string, value func(*writer)) {
+	s.eachRecord(func(kind byte, key string, value func(*canonical.Writer)) {
 		total = total.add(digest(kind, key, value))
 	})
 	return total.hash()
 }
 
 // eachRecord calls visit for every record, in snapshot order.
-func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer))) {
+func (s *State) eachRecord(visit func(kind byte, key string, value func(*canonical.Writer))) {
 	visit(kindCluster, "", s.cluster.value.write)
-	visit(kindTime, "", func(w *writer) { w.int(*s.time.value) })
+	visit(kindTime, "", func(w *canonical.Writer) { w.Int(*s.time.value) })
 	visit(kindSettings, "", s.settings.value.write)
-	for r := range s.balancers.all() {
+	for r := range s.balancers.All() {
 		visit(kindBalancer, r.value.Name, r.value.write)
 	}
-	for r := range s.nodes.all() {
+	for r := range s.nodes.All() {
 		visit(kindNode, string(r.value.Route), s.nodeEncoder(r.value))
 	}
-	for r := range s.intents.all() {
+	for r := range s.intents.All() {
 		visit(kindIntent, string(r.value.Route), r.value.write)
 	}
-	for r := range s.tombstones.all() {
+	for r := range s.tombstones.All() {
 		visit(kindTombstone, string(r.value.Route), r.value.write)
 	}
-	for r := range s.barred.all() {
-		visit(kindBarred, *r.value, func(w *writer) { w.str(*r.value) })
+	for r := range s.barred.All() {
+		visit(kindBarred, *r.value, func(w *canonical.Writer) { w.Str(*r.value) })
 	}
 	if list := s.AppHolds(); len(list) > 0 {
 		visit(kindApps, "", writeApps(list))
@@ -145,7 +147,7 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 		visit(kindOutage, "", o.write)
 	}
 	if s.Schema() >= departuresSchema {
-		for r := range s.departures.byWorker.all() {
+		for r := range s.departures.byWorker.All() {
 			visit(kindDepartures, string(r.value.worker()), r.value.write)
 		}
 	}
@@ -167,8 +169,8 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	for _, t := range s.tokens {
 		visit(kindToken, t.Name, t.write)
 	}
-	for r := range s.hosts.all() {
-		visit(kindHost, *r.value, func(w *writer) { w.str(*r.value) })
+	for r := range s.hosts.All() {
+		visit(kindHost, *r.value, func(w *canonical.Writer) { w.Str(*r.value) })
 	}
 	for o := range s.dedupe.all() {
 		visit(kindOutcome, string(o.ID[:]), o.write)

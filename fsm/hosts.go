@@ -25,8 +25,8 @@ func (s *State) remembersHosts() bool { return s.Schema() >= hostsSchema }
 
 // Hosts returns the remembered host names, sorted. It includes those that workers have now.
 func (s *State) Hosts() []string {
-	names := make([]string, 0, s.hosts.size)
-	for r := range s.hosts.all() {
+	names := make([]string, 0, s.hosts.Size)
+	for r := range s.hosts.All() {
 		names = append(names, *r.value)
 	}
 	return names
@@ -34,7 +34,7 @@ func (s *State) Hosts() []string {
 
 // HasHost reports whether a host name in the form of CanonicalHost is remembered.
 func (s *State) HasHost(name string) bool {
-	_, has := s.hosts.get(name)
+	_, has := s.hosts.Get(name)
 	return has
 }
 

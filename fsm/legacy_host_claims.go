@@ -123,11 +123,11 @@ const maxHostsForPeers = 1000
 // one of its new names: they have one of its paths and one of its aliases in the same balancer, and no site
 // name that v lacks. It returns none if another site has such a path, because the names may be a third's.
 func (s *State) peersWithout(newNames []string, n *Node, v *VHost) (peers []*Node) {
-	if s.hosts.size >= maxHostsForPeers {
+	if s.hosts.Size >= maxHostsForPeers {
 		return nil
 	}
 	own := newHostSet(mapSlice(v.Aliases, CanonicalHost))
-	for r := range s.nodes.all() {
+	for r := range s.nodes.All() {
 		other := r.value
 		if other.Route == n.Route {
 			continue

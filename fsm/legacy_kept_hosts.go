@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // This file has an effect only up to schema version 9, and in the upgrade from it.
@@ -102,7 +104,7 @@ func (t applier) giveUpHosts(n *Node) {
 		return
 	}
 	names := n.former.names
-	isOnlySite := t.hosts.size == len(names) && len(t.listed) == 0 && slices.Equal(t.Hosts(), names)
+	isOnlySite := t.hosts.Size == len(names) && len(t.listed) == 0 && slices.Equal(t.Hosts(), names)
 	if !isOnlySite || !t.mayGuess(n, names[0]) {
 		return
 	}
@@ -169,7 +171,7 @@ func (t applier) startExplicitRouting() {
 		}
 		t.endServedOutages(n)
 	}
-	for _, m := range slices.Collect(t.tombstones.all()) {
+	for _, m := range slices.Collect(t.tombstones.All()) {
 		if m.value.former != nil {
 			tombstone := *m.value
 			tombstone.former = nil
@@ -178,18 +180,18 @@ func (t applier) startExplicitRouting() {
 	}
 }
 
-func (f *formerSite) write(w *writer) {
-	w.array(5)
-	writeStrings(w, f.names)
-	writeStrings(w, f.paths)
-	w.str(f.balancer)
-	w.int(f.since)
-	w.bool(f.isKept)
+func (f *formerSite) write(w *canonical.Writer) {
+	w.Array(5)
+	canonical.WriteStrings(w, f.names)
+	canonical.WriteStrings(w, f.paths)
+	w.Str(f.balancer)
+	w.Int(f.since)
+	w.Bool(f.isKept)
 }
 
-func readFormerSite(r *reader) *formerSite {
-	r.array(5)
-	return &formerSite{names: readStrings[string](r), paths: readStrings[Path](r), balancer: r.str(), since: r.int(), isKept: r.bool()}
+func readFormerSite(r *canonical.Reader) *formerSite {
+	r.Array(5)
+	return &formerSite{names: canonical.ReadStrings[string](r), paths: canonical.ReadStrings[Path](r), balancer: r.Str(), since: r.Int(), isKept: r.Bool()}
 }
 
 // withPseudonyms accepts a nil record.

@@ -81,11 +81,11 @@ func (s *State) withDerivedHolds(i *Intent) *Intent {
 // rollouts have noted about absent workers.
 func (s *State) EffectiveIntents() (list []*Intent) {
 	var routes []JVMRoute
-	for i := range s.intents.all() {
+	for i := range s.intents.All() {
 		routes = append(routes, i.value.Route)
 	}
 	if len(s.lostDomains) > 0 {
-		for n := range s.nodes.all() {
+		for n := range s.nodes.All() {
 			if n.value.hasHeldContext() {
 				routes = append(routes, n.value.Route)
 			}

@@ -86,7 +86,7 @@ func (s *State) isLeftOver(route JVMRoute, h ContextHold) bool {
 
 // isServedIn reports whether a worker of a domain has enabled an application, and has no hold on it.
 func (s *State) isServedIn(app scope, domain string) bool {
-	for record := range s.nodes.all() {
+	for record := range s.nodes.All() {
 		n := record.value
 		if n.Removed != 0 || n.Config.Domain != domain {
 			continue

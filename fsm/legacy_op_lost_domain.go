@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // opLostDomain restores a lostDomain from a backup. With the mode HoldNone, it deletes the record instead.
@@ -50,8 +52,8 @@ var lostDomainFields = fieldTable[lostDomain]{
 
 var lostDomainPayload = payloadOf[lostDomain]{fields: lostDomainFields}
 
-func (d *lostDomain) write(w *writer) { lostDomainFields.write(w, d) }
-func (d *lostDomain) read(r *reader)  { lostDomainFields.read(r, d) }
+func (d *lostDomain) write(w *canonical.Writer) { lostDomainFields.write(w, d) }
+func (d *lostDomain) read(r *canonical.Reader)  { lostDomainFields.read(r, d) }
 
 // String returns a phrase such as "losing domain blue of shop.example/".
 func (d *lostDomain) String() string {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // liveVersionsSchema is the schema version from which a rollout leaves a LiveVersion instead of drains.
@@ -262,5 +264,5 @@ func isDomainSet(list []string) bool {
 	return slices.IsSorted(list) && !slices.ContainsFunc(list, func(domain string) bool { return !isRolloutName(domain) })
 }
 
-func (v *LiveVersion) write(w *writer) { liveVersionFields.write(w, v) }
-func (v *LiveVersion) read(r *reader)  { liveVersionFields.read(r, v) }
+func (v *LiveVersion) write(w *canonical.Writer) { liveVersionFields.write(w, v) }
+func (v *LiveVersion) read(r *canonical.Reader)  { liveVersionFields.read(r, v) }

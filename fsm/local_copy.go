@@ -37,9 +37,9 @@ func (s *State) LocalCopy(nodes []*Node) (*State, Result) {
 // adoptNode stores a copy of a node of another state.
 func (t applier) adoptNode(original *Node) {
 	n := original.AsRegistered().clone()
-	owner, isTaken := t.byAddress.get(n.Config.address())
+	owner, isTaken := t.byAddress.Get(n.Config.address())
 	isAdditional := t.liveNode() == nil && !isTaken
-	if t.staticConflict(t.Node(n.Route), &n.Config) != "" || (isAdditional && t.exceedsMaxWorkers(t.byAddress.size+1)) {
+	if t.staticConflict(t.Node(n.Route), &n.Config) != "" || (isAdditional && t.exceedsMaxWorkers(t.byAddress.Size+1)) {
 		return
 	}
 	if isTaken && owner != n.Route {

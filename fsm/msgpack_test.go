@@ -8,49 +8,51 @@ import (
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 func TestEncodingIsShortestOnBothSidesOfEachBoundary(t *testing.T) {
-	want := func(what string, n int64, own func(*writer), reference func(*msgpack.Encoder) error) {
+	want := func(what string, n int64, own func(*canonical.Writer), reference func(*msgpack.Encoder) error) {
 		t.Helper()
-		var w writer
+		var w canonical.Writer
 		var b bytes.Buffer
 		own(&w)
 		err := reference(msgpack.NewEncoder(&b))
-		if err != nil || !bytes.Equal(w.b, b.Bytes()) {
-			t.Errorf("%s %d: got %.9x, want %.9x; %v", what, n, w.b, b.Bytes(), err)
+		if err != nil || !bytes.Equal(w.Buffer, b.Bytes()) {
+			t.Errorf("%s %d: got %.9x, want %.9x; %v", what, n, w.Buffer, b.Bytes(), err)
 		}
 	}
 	for _, bits := range []int{0, 4, 5, 7, 8, 15, 16, 31, 32} {
 		for _, n := range []int64{1<<bits - 1, 1 << bits, -1 << bits, -1<<bits - 1} {
-			want("integer", n, func(w *writer) { w.int(n) }, func(e *msgpack.Encoder) error { return e.EncodeInt(n) })
+			want("integer", n, func(w *canonical.Writer) { w.Int(n) }, func(e *msgpack.Encoder) error { return e.EncodeInt(n) })
 			if n < 0 || bits > 16 {
 				continue
 			}
 			text := strings.Repeat("x", int(n))
-			want("string", n, func(w *writer) { w.str(text) }, func(e *msgpack.Encoder) error { return e.EncodeString(text) })
-			want("array", n, func(w *writer) { w.array(int(n)) }, func(e *msgpack.Encoder) error { return e.EncodeArrayLen(int(n)) })
+			want("string", n, func(w *canonical.Writer) { w.Str(text) }, func(e *msgpack.Encoder) error { return e.EncodeString(text) })
+			want("array", n, func(w *canonical.Writer) { w.Array(int(n)) }, func(e *msgpack.Encoder) error { return e.EncodeArrayLen(int(n)) })
 		}
 	}
 }
 
 func TestReaderRejectsValuesOutsideTheirBounds(t *testing.T) {
-	upTo := func(r *reader) { r.arrayWithUpTo(2, 1) }
-	bounded := func(r *reader) { r.boundedInt(5) }
+	upTo := func(r *canonical.Reader) { r.ArrayWithUpTo(2, 1) }
+	bounded := func(r *canonical.Reader) { r.BoundedInt(5) }
 	for _, c := range []struct {
 		encoded string
-		read    func(*reader)
+		read    func(*canonical.Reader)
 		valid   bool
 	}{
 		{"\x91", upTo, false}, {"\x92", upTo, true}, {"\x93", upTo, true}, {"\x94", upTo, false}, {"\xc0", upTo, false},
 		{"\xff", bounded, false}, {"\x00", bounded, true}, {"\x05", bounded, true}, {"\x06", bounded, false},
 		{"\x00\x00", bounded, false},
-		{"\x91", func(r *reader) { r.array(2) }, false},
-		{"\xc0", func(r *reader) { r.arrayLen() }, false},
-		{"\xc4\x01a", func(r *reader) { r.bytes(make([]byte, 2)) }, false},
+		{"\x91", func(r *canonical.Reader) { r.Array(2) }, false},
+		{"\xc0", func(r *canonical.Reader) { r.ArrayLen() }, false},
+		{"\xc4\x01a", func(r *canonical.Reader) { r.Bytes(make([]byte, 2)) }, false},
 	} {
-		err := decodeExactly([]byte(c.encoded), c.read)
-		if (c.valid && err != nil) || (!c.valid && !errors.Is(err, errNotCanonical)) {
+		err := canonical.DecodeExactly([]byte(c.encoded), c.read)
+		if (c.valid && err != nil) || (!c.valid && !errors.Is(err, canonical.ErrNotCanonical)) {
 			t.Errorf("%x: got %v", c.encoded, err)
 		}
 	}

@@ -79,7 +79,7 @@ func (s *State) nodeMasks(hosts nameMask) []nodeMask {
 
 func (s *State) indexMasks() *maskIndex {
 	index := new(maskIndex)
-	for r := range s.nodes.all() {
+	for r := range s.nodes.All() {
 		m := nodeMask{node: r.value}
 		for _, v := range r.value.VHosts {
 			m.hosts |= maskOfAliases(v.Aliases)

@@ -10,14 +10,14 @@ import (
 // omit removed nodes, and return the others in order of registration.
 
 // WorkerCount returns the number of nodes that have not been removed.
-func (s *State) WorkerCount() int { return s.nodes.size - s.removed.size }
+func (s *State) WorkerCount() int { return s.nodes.Size - s.removed.Size }
 
 // NodesAt returns the nodes that have the given host and port. Only static workers can share an
 // address.
 func (s *State) NodesAt(host string, port int) []*Node {
 	address := (&NodeConfig{Host: host, Port: port}).address()
-	routes := slices.Collect(s.byAddress.withPrefix(address + keySeparator))
-	if r, ok := s.byAddress.get(address); ok {
+	routes := slices.Collect(s.byAddress.WithPrefix(address + keySeparator))
+	if r, ok := s.byAddress.Get(address); ok {
 		routes = append(routes, r)
 	}
 	return s.liveNodes(routes)
@@ -26,7 +26,7 @@ func (s *State) NodesAt(host string, port int) []*Node {
 // NodesFrom returns the nodes that registered from the given IP address or have it as their host,
 // together with the nodes that have the additional routes.
 func (s *State) NodesFrom(ip string, additional ...JVMRoute) []*Node {
-	return s.liveNodes(append(slices.Collect(s.byOrigin.withPrefix(ip+keySeparator)), additional...))
+	return s.liveNodes(append(slices.Collect(s.byOrigin.WithPrefix(ip+keySeparator)), additional...))
 }
 
 func (s *State) liveNodes(routes []JVMRoute) (list []*Node) {
@@ -42,10 +42,10 @@ func (s *State) liveNodes(routes []JVMRoute) (list []*Node) {
 // indexOrigins updates State.byOrigin. Either node can be nil.
 func (s *State) indexOrigins(r JVMRoute, was, is *Node) {
 	for _, ip := range was.origins() {
-		s.byOrigin.del(ip + keySeparator + string(r))
+		s.byOrigin.Del(ip + keySeparator + string(r))
 	}
 	for _, ip := range is.origins() {
-		s.byOrigin.put(ip+keySeparator+string(r), r)
+		s.byOrigin.Put(ip+keySeparator+string(r), r)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // A worker's messages about its applications. They use Route, and either Whole or both Aliases and
@@ -205,10 +207,10 @@ func (t applier) addAppEvents(paths []Path) {
 		t.addAppEvent(paths[0])
 		return
 	}
-	told := newTree[bool]()
+	told := cow.NewTree[bool]()
 	for _, p := range paths {
-		if _, again := told.get(string(p)); !again {
-			told.put(string(p), true)
+		if _, again := told.Get(string(p)); !again {
+			told.Put(string(p), true)
 			t.addAppEvent(p)
 		}
 	}

@@ -62,14 +62,14 @@ func (t applier) configureNode() {
 		t.reject(`Node with "` + string(t.c.Route) + `" JVMRoute already exists`)
 		return
 	}
-	owner, taken := t.byAddress.get(cfg.address())
+	owner, taken := t.byAddress.Get(cfg.address())
 	taken = taken && owner != t.c.Route
 	if taken && !slices.Contains(t.c.Gone, owner) {
 		t.reject("Another for the same worker already exist")
 		return
 	}
 	addsWorker := !known && !taken
-	if addsWorker && exceedsLimit(t.byAddress.size+1, t.Settings().MaxWorkers) {
+	if addsWorker && exceedsLimit(t.byAddress.Size+1, t.Settings().MaxWorkers) {
 		mess := "Can't update or insert node"
 		if t.Schema() >= 2 {
 			mess += ": shared.limits.workers is reached"
@@ -164,10 +164,10 @@ func (t applier) staticConflict(old *Node, cfg *NodeConfig) string {
 		return mess
 	}
 	const mess = "Another for the same worker already exist"
-	if _, taken := t.byAddress.get(cfg.address()); taken && cfg.Fixed {
+	if _, taken := t.byAddress.Get(cfg.address()); taken && cfg.Fixed {
 		return mess
 	}
-	if _, taken := t.byAddress.firstWithPrefix(cfg.address() + keySeparator); taken && !cfg.Fixed {
+	if _, taken := t.byAddress.FirstWithPrefix(cfg.address() + keySeparator); taken && !cfg.Fixed {
 		return mess + " as a fixed worker"
 	}
 	return ""
@@ -181,7 +181,7 @@ func (t applier) registerNode(removed *Node, cfg NodeConfig) *Node {
 	t.stampRegistration(n)
 	c.NextNode++
 	t.putCluster(c)
-	if m, ok := t.tombstones.get(string(n.Route)); ok && !cfg.Fixed {
+	if m, ok := t.tombstones.Get(string(n.Route)); ok && !cfg.Fixed {
 		n.former = m.value.former
 	}
 	t.dropTombstone(n.Route)
@@ -256,10 +256,10 @@ func (t applier) formerBalancerNumber(name string) (number int64, ok bool) {
 	if t.c.Origin == FromOperator {
 		return 0, false
 	}
-	if m, ok := t.tombstones.get(string(t.c.Route)); ok && m.value.Balancer == name { // avoids the scan
+	if m, ok := t.tombstones.Get(string(t.c.Route)); ok && m.value.Balancer == name { // avoids the scan
 		return m.value.BalancerNumber, true
 	}
-	for m := range t.tombstones.all() {
+	for m := range t.tombstones.All() {
 		if m.value.Balancer == name {
 			return m.value.BalancerNumber, true
 		}

@@ -33,7 +33,7 @@ func (t applier) applyForm() {
 	case c.ID != "":
 		t.reject("This is cluster " + c.ID + " already")
 		return
-	case t.nodes.size > 0:
+	case t.nodes.Size > 0:
 		t.reject("There are workers already")
 		return
 	}

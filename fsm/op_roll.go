@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // OpRoll changes a Roll. See Roll.StartCommand, Roll.UpdateCommand and Roll.EndCommand.
@@ -375,19 +377,19 @@ var rollChangePayload = payloadOf[rollChange]{fields: fieldTable[rollChange]{
 	newField("action", func(c *rollChange) *rollAction { return &c.action }, numberCodec[rollAction](), 0, nil),
 	newField("replaces", func(c *rollChange) *int64 { return &c.replaces }, numberCodec[int64](), 0, nil),
 	newField("roll", func(c *rollChange) *Roll { return &c.roll }, fieldCodec[Roll]{
-		write:  func(w *writer, r Roll) { r.write(w) },
-		read:   func(in *reader) (r Roll) { rollFields.read(in, &r); return r },
+		write:  func(w *canonical.Writer, r Roll) { r.write(w) },
+		read:   func(in *canonical.Reader) (r Roll) { rollFields.read(in, &r); return r },
 		same:   func(a, b Roll) bool { return rollFields.same(&a, &b) },
 		size:   func(r Roll) int { return rollFields.size(&r) },
 		rename: func(n Names, r Roll) Roll { return rollFields.withPseudonyms(&r, n) },
 	}, Roll{}, nil),
 }}
 
-func (r *Roll) write(w *writer) { rollFields.write(w, r) }
+func (r *Roll) write(w *canonical.Writer) { rollFields.write(w, r) }
 
-func (r *Roll) read(in *reader) {
+func (r *Roll) read(in *canonical.Reader) {
 	rollFields.read(in, r)
-	if in.err == nil && slices.ContainsFunc(r.Workers, func(w RollWorker) bool { return w.Stage > RollUpdated }) {
-		in.err = errNotCanonical
+	if in.Err == nil && slices.ContainsFunc(r.Workers, func(w RollWorker) bool { return w.Stage > RollUpdated }) {
+		in.Err = canonical.ErrNotCanonical
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strconv"
 	"testing"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 func rollOf(run int64, alias string, workers ...JVMRoute) *Roll {
@@ -160,9 +162,9 @@ func TestEachChangeOfARollHasAnEventAndATime(t *testing.T) {
 }
 
 func TestStoredRollMustHaveKnownStages(t *testing.T) {
-	var w writer
+	var w canonical.Writer
 	(&Roll{Workers: []RollWorker{{Stage: RollUpdated + 1}}}).write(&w)
-	if err := decodeExactly(w.b, new(Roll).read); !errors.Is(err, errNotCanonical) {
+	if err := canonical.DecodeExactly(w.Buffer, new(Roll).read); !errors.Is(err, canonical.ErrNotCanonical) {
 		t.Errorf("got %v", err)
 	}
 }

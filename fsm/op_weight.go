@@ -3,6 +3,8 @@ package fsm
 import (
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // OpWeight overrides the weight of a worker. See SetWeight.
@@ -92,18 +94,18 @@ func (a Weight) equal(b Weight) bool {
 	return a == b
 }
 
-func (a *Weight) write(w *writer) {
-	w.array(4)
-	w.int(int64(a.Percent))
-	w.str(a.By)
-	w.str(a.Reason)
-	w.int(a.Since)
+func (a *Weight) write(w *canonical.Writer) {
+	w.Array(4)
+	w.Int(int64(a.Percent))
+	w.Str(a.By)
+	w.Str(a.Reason)
+	w.Int(a.Since)
 }
 
-func (a *Weight) read(r *reader) {
-	r.array(4)
-	a.Percent = int(r.boundedInt(MaxWeight))
-	a.By = r.str()
-	a.Reason = r.str()
-	a.Since = r.int()
+func (a *Weight) read(r *canonical.Reader) {
+	r.Array(4)
+	a.Percent = int(r.BoundedInt(MaxWeight))
+	a.By = r.Str()
+	a.Reason = r.Str()
+	a.Since = r.Int()
 }

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // An Outage records that an application lost its last worker through a failure. It lasts until a
@@ -230,27 +232,27 @@ func (n Names) renameOutage(o *Outage) {
 	o.Worker = n.renameRoute(o.Worker)
 }
 
-func (o *Outage) write(w *writer) {
-	w.array(7)
-	w.str(string(o.Path))
-	w.str(o.Balancer)
-	writeStrings(w, o.Aliases)
-	w.str(string(o.Worker))
-	w.int(int64(o.Status))
-	w.str(o.Cause)
-	w.int(o.Since)
+func (o *Outage) write(w *canonical.Writer) {
+	w.Array(7)
+	w.Str(string(o.Path))
+	w.Str(o.Balancer)
+	canonical.WriteStrings(w, o.Aliases)
+	w.Str(string(o.Worker))
+	w.Int(int64(o.Status))
+	w.Str(o.Cause)
+	w.Int(o.Since)
 }
 
-func (o *Outage) read(r *reader) {
-	r.array(7)
-	o.Path = Path(r.str())
-	o.Balancer = r.str()
-	o.Aliases = readStrings[string](r)
-	o.Worker = JVMRoute(r.str())
-	o.Status = Status(r.boundedInt(int64(Stopped)))
-	o.Cause = r.str()
-	o.Since = r.int()
-	if r.err == nil && len(o.Aliases) == 0 {
-		r.err = errNotCanonical
+func (o *Outage) read(r *canonical.Reader) {
+	r.Array(7)
+	o.Path = Path(r.Str())
+	o.Balancer = r.Str()
+	o.Aliases = canonical.ReadStrings[string](r)
+	o.Worker = JVMRoute(r.Str())
+	o.Status = Status(r.BoundedInt(int64(Stopped)))
+	o.Cause = r.Str()
+	o.Since = r.Int()
+	if r.Err == nil && len(o.Aliases) == 0 {
+		r.Err = canonical.ErrNotCanonical
 	}
 }

@@ -1,14 +1,16 @@
 package fsm
 
+import "github.com/quorate/quorate/fsm/internal/canonical"
+
 // A payloadCodec handles one type of payload: the record that a command carries in addition to the
 // common fields. It is encoded as the optional last element of the command, in place of the page.
 // Except for isSetIn and read, the methods require that the command has such a payload.
 type payloadCodec interface {
 	isSetIn(*Command) bool
-	write(*writer, *Command)
+	write(*canonical.Writer, *Command)
 	// read returns the command with the decoded payload. It takes a copy, because a pointer would
 	// move every decoded command to the heap, including those without a payload.
-	read(*reader, Command) Command
+	read(*canonical.Reader, Command) Command
 	size(*Command) int
 	rename(Names, *Command)
 	hasSecrets() bool
@@ -23,10 +25,10 @@ type payloadOf[P any] struct {
 
 	// The remaining fields are optional.
 
-	field    func(*Command) **P // a released operation's field of Command; replaces Command.payload
-	decode   func(*P, *reader)  // replaces fields.read, to reject values that cannot be used
-	estimate func(*P) int       // replaces fields.size
-	redacted func(*P) *P        // returns a copy with its secrets masked
+	field    func(*Command) **P          // a released operation's field of Command; replaces Command.payload
+	decode   func(*P, *canonical.Reader) // replaces fields.read, to reject values that cannot be used
+	estimate func(*P) int                // replaces fields.size
+	redacted func(*P) *P                 // returns a copy with its secrets masked
 }
 
 // get returns the payload of c, or nil if c has none of type P.
@@ -48,9 +50,9 @@ func (p *payloadOf[P]) set(c *Command, value *P) {
 
 func (p *payloadOf[P]) isSetIn(c *Command) bool { return p.get(c) != nil }
 
-func (p *payloadOf[P]) write(w *writer, c *Command) { p.fields.write(w, p.get(c)) }
+func (p *payloadOf[P]) write(w *canonical.Writer, c *Command) { p.fields.write(w, p.get(c)) }
 
-func (p *payloadOf[P]) read(r *reader, c Command) Command {
+func (p *payloadOf[P]) read(r *canonical.Reader, c Command) Command {
 	value := new(P)
 	if p.decode != nil {
 		p.decode(value, r)

@@ -139,7 +139,7 @@ func (s *State) Renamed(n Names) *State {
 	for _, old := range s.Nodes() {
 		c.putNode(old.withPseudonyms(n))
 	}
-	for r := range s.intents.all() {
+	for r := range s.intents.All() {
 		i := *r.value
 		i.Route = n.renameRoute(i.Route)
 		i.Hold = n.renameHold(i.Hold)
@@ -185,7 +185,7 @@ func (s *State) Renamed(n Names) *State {
 	for _, t := range s.tokens {
 		c.putToken(new(tokenFields.withPseudonyms(t, n)))
 	}
-	for r := range s.tombstones.all() {
+	for r := range s.tombstones.All() {
 		m := r.value
 		c.putTombstone(&domainTombstone{
 			Route:          n.renameRoute(m.Route),
@@ -197,14 +197,14 @@ func (s *State) Renamed(n Names) *State {
 			former:         m.former.withPseudonyms(n),
 		})
 	}
-	for r := range s.departures.byWorker.all() {
+	for r := range s.departures.byWorker.All() {
 		list := r.value.withPseudonyms(n)
 		c.putDepartures(list.worker(), list)
 	}
 	for _, name := range s.Hosts() {
 		c.putHost(n.renameHost(name))
 	}
-	for r := range s.barred.all() {
+	for r := range s.barred.All() {
 		c.putBarred(*r.value)
 	}
 	for o := range s.dedupe.all() {

@@ -1,29 +1,31 @@
 package fsm
 
+import "github.com/quorate/quorate/fsm/internal/canonical"
+
 // This file defines the encoding of records, for both the hash and snapshots. Add a new field at
 // the end of its record, under a new schema version, and never remove a field. A new field must be
 // encoded only once the state has that version, because until then replicas with an older binary
 // must be able to read the snapshots and compute the same hashes.
 
-func (c *cluster) write(w *writer) {
-	w.array(4)
-	w.str(c.ID)
-	w.int(int64(c.Schema))
-	w.int(c.NextNode)
-	w.int(c.NextBalancer)
+func (c *cluster) write(w *canonical.Writer) {
+	w.Array(4)
+	w.Str(c.ID)
+	w.Int(int64(c.Schema))
+	w.Int(c.NextNode)
+	w.Int(c.NextBalancer)
 }
 
-func (c *cluster) read(r *reader) {
-	r.array(4)
-	c.ID = r.str()
-	c.Schema = uint16(r.boundedInt(1<<16 - 1))
-	c.NextNode = r.int()
-	c.NextBalancer = r.int()
+func (c *cluster) read(r *canonical.Reader) {
+	r.Array(4)
+	c.ID = r.Str()
+	c.Schema = uint16(r.BoundedInt(1<<16 - 1))
+	c.NextNode = r.Int()
+	c.NextBalancer = r.Int()
 }
 
-func (h *Hold) write(w *writer) {
+func (h *Hold) write(w *canonical.Writer) {
 	if *h == (Hold{}) {
-		w.null()
+		w.Null()
 		return
 	}
 	optional := 0 // the optional elements are written up to the last one that is set
@@ -37,63 +39,63 @@ func (h *Hold) write(w *writer) {
 	case h.All:
 		optional = 1
 	}
-	w.array(4 + optional)
-	w.int(int64(h.Mode))
-	w.str(h.By)
-	w.str(h.Reason)
-	w.int(h.Since)
+	w.Array(4 + optional)
+	w.Int(int64(h.Mode))
+	w.Str(h.By)
+	w.Str(h.Reason)
+	w.Int(h.Since)
 	if optional > 0 {
-		w.bool(h.All)
+		w.Bool(h.All)
 	}
 	if optional > 1 {
-		w.int(int64(h.owner))
+		w.Int(int64(h.owner))
 	}
 	if optional > 2 {
 		h.hidden.write(w)
 	}
 	if optional > 3 {
-		w.int(h.Idle)
+		w.Int(h.Idle)
 	}
 }
 
-func (h *Hold) read(r *reader) {
-	if r.skipNil() {
+func (h *Hold) read(r *canonical.Reader) {
+	if r.SkipNil() {
 		return
 	}
-	optional := r.arrayWithUpTo(4, 4)
-	h.Mode = HoldMode(r.boundedInt(int64(HoldAll)))
-	h.By = r.str()
-	h.Reason = r.str()
-	h.Since = r.int()
-	h.All = optional > 0 && r.bool()
+	optional := r.ArrayWithUpTo(4, 4)
+	h.Mode = HoldMode(r.BoundedInt(int64(HoldAll)))
+	h.By = r.Str()
+	h.Reason = r.Str()
+	h.Since = r.Int()
+	h.All = optional > 0 && r.Bool()
 	if optional > 1 {
-		h.owner = holdOwner(r.boundedInt(int64(ownerTeam)))
+		h.owner = holdOwner(r.BoundedInt(int64(ownerTeam)))
 	}
 	if optional > 2 {
 		h.hidden.read(r)
 	}
 	if optional > 3 {
-		h.Idle = r.int()
+		h.Idle = r.Int()
 	}
 }
 
-func (l *loss) write(w *writer) {
-	w.array(3)
-	w.bool(l.isRollback)
-	w.int(int64(l.mode))
-	w.int(l.since)
+func (l *loss) write(w *canonical.Writer) {
+	w.Array(3)
+	w.Bool(l.isRollback)
+	w.Int(int64(l.mode))
+	w.Int(l.since)
 }
 
-func (l *loss) read(r *reader) {
-	r.array(3)
-	l.isRollback = r.bool()
-	l.mode = HoldMode(r.boundedInt(int64(HoldAll)))
-	l.since = r.int()
+func (l *loss) read(r *canonical.Reader) {
+	r.Array(3)
+	l.isRollback = r.Bool()
+	l.mode = HoldMode(r.BoundedInt(int64(HoldAll)))
+	l.since = r.Int()
 }
 
 const nodeConfigFields = 18 // without the optional ones
 
-func (c *NodeConfig) write(w *writer) {
+func (c *NodeConfig) write(w *canonical.Writer) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
 	case c.Zone != "":
@@ -103,64 +105,64 @@ func (c *NodeConfig) write(w *writer) {
 	case c.Fixed:
 		optional = 1
 	}
-	w.array(nodeConfigFields + optional)
-	w.str(c.Balancer)
-	w.str(c.Domain)
-	w.str(c.Type)
-	w.str(c.Host)
-	w.int(int64(c.Port))
-	w.int(c.Ping)
-	w.int(c.Timeout)
-	w.int(c.TTL)
-	w.int(int64(c.Smax))
-	w.int(int64(c.FlushPackets))
-	w.int(c.FlushWait)
-	w.bool(c.Sticky)
-	w.bool(c.StickyForce)
-	w.bool(c.StickyDrop)
-	w.str(c.Cookie)
-	w.str(c.PathParam)
-	w.int(int64(c.WaitWorker))
-	w.int(int64(c.MaxAttempts))
+	w.Array(nodeConfigFields + optional)
+	w.Str(c.Balancer)
+	w.Str(c.Domain)
+	w.Str(c.Type)
+	w.Str(c.Host)
+	w.Int(int64(c.Port))
+	w.Int(c.Ping)
+	w.Int(c.Timeout)
+	w.Int(c.TTL)
+	w.Int(int64(c.Smax))
+	w.Int(int64(c.FlushPackets))
+	w.Int(c.FlushWait)
+	w.Bool(c.Sticky)
+	w.Bool(c.StickyForce)
+	w.Bool(c.StickyDrop)
+	w.Str(c.Cookie)
+	w.Str(c.PathParam)
+	w.Int(int64(c.WaitWorker))
+	w.Int(int64(c.MaxAttempts))
 	if optional > 0 {
-		w.bool(c.Fixed)
+		w.Bool(c.Fixed)
 	}
 	if optional > 1 {
-		w.bool(c.KeepsBalancer)
+		w.Bool(c.KeepsBalancer)
 	}
 	if optional > 2 {
-		w.str(c.Zone)
+		w.Str(c.Zone)
 	}
 }
 
-func (c *NodeConfig) read(r *reader) {
-	optional := r.arrayWithUpTo(nodeConfigFields, 3)
-	c.Balancer = r.internedStr()
-	c.Domain = r.internedStr()
-	c.Type = r.internedStr()
-	c.Host = r.internedStr()
-	c.Port = int(r.int())
-	c.Ping = r.int()
-	c.Timeout = r.int()
-	c.TTL = r.int()
-	c.Smax = int(r.int())
-	c.FlushPackets = int(r.int())
-	c.FlushWait = r.int()
-	c.Sticky = r.bool()
-	c.StickyForce = r.bool()
-	c.StickyDrop = r.bool()
-	c.Cookie = r.internedStr()
-	c.PathParam = r.internedStr()
-	c.WaitWorker = int(r.int())
-	c.MaxAttempts = int(r.int())
-	c.Fixed = optional > 0 && r.bool()
-	c.KeepsBalancer = optional > 1 && r.bool()
+func (c *NodeConfig) read(r *canonical.Reader) {
+	optional := r.ArrayWithUpTo(nodeConfigFields, 3)
+	c.Balancer = r.InternedStr()
+	c.Domain = r.InternedStr()
+	c.Type = r.InternedStr()
+	c.Host = r.InternedStr()
+	c.Port = int(r.Int())
+	c.Ping = r.Int()
+	c.Timeout = r.Int()
+	c.TTL = r.Int()
+	c.Smax = int(r.Int())
+	c.FlushPackets = int(r.Int())
+	c.FlushWait = r.Int()
+	c.Sticky = r.Bool()
+	c.StickyForce = r.Bool()
+	c.StickyDrop = r.Bool()
+	c.Cookie = r.InternedStr()
+	c.PathParam = r.InternedStr()
+	c.WaitWorker = int(r.Int())
+	c.MaxAttempts = int(r.Int())
+	c.Fixed = optional > 0 && r.Bool()
+	c.KeepsBalancer = optional > 1 && r.Bool()
 	if optional > 2 {
-		c.Zone = r.internedStr()
+		c.Zone = r.InternedStr()
 	}
 }
 
-func (n *Node) write(w *writer, version uint16) {
+func (n *Node) write(w *canonical.Writer, version uint16) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
 	case n.registered != nil:
@@ -172,74 +174,74 @@ func (n *Node) write(w *writer, version uint16) {
 	case len(n.Missing) > 0:
 		optional = 1
 	}
-	w.array(14 + optional)
-	w.int(n.Number)
-	w.str(string(n.Route))
+	w.Array(14 + optional)
+	w.Int(n.Number)
+	w.Str(string(n.Route))
 	n.Config.write(w)
-	w.int(int64(n.Load))
-	w.bool(n.New)
-	w.int(n.Removed)
-	w.bool(n.Resync)
+	w.Int(int64(n.Load))
+	w.Bool(n.New)
+	w.Int(n.Removed)
+	w.Bool(n.Resync)
 	n.Hold.write(w)
-	w.array(len(n.VHosts))
+	w.Array(len(n.VHosts))
 	for i := range n.VHosts {
 		n.VHosts[i].write(w)
 	}
-	w.array(len(n.Linger))
+	w.Array(len(n.Linger))
 	for i := range n.Linger {
 		l := &n.Linger[i]
 		l.write(w, version >= 2 && i > 0 && l.SameAliases(&n.Linger[i-1]))
 	}
-	w.str(n.Source)
-	w.str(n.Replica)
-	w.int(n.Since)
-	w.int(n.Modified)
+	w.Str(n.Source)
+	w.Str(n.Replica)
+	w.Int(n.Since)
+	w.Int(n.Modified)
 	if optional > 0 {
-		w.array(len(n.Missing))
+		w.Array(len(n.Missing))
 		for i := range n.Missing {
 			n.Missing[i].write(w)
 		}
 	}
 	if optional > 1 {
-		writeStrings(w, n.sessionHosts)
+		canonical.WriteStrings(w, n.sessionHosts)
 	}
 	switch optional {
 	case 3:
 		n.former.write(w)
 	case 4:
-		w.null() // the worker of a declared site has no former one
+		w.Null() // the worker of a declared site has no former one
 		n.registered.write(w)
 	}
 }
 
-func (n *Node) read(r *reader) {
-	optional := r.arrayWithUpTo(14, 4)
-	n.Number = r.int()
-	n.Route = JVMRoute(r.str())
+func (n *Node) read(r *canonical.Reader) {
+	optional := r.ArrayWithUpTo(14, 4)
+	n.Number = r.Int()
+	n.Route = JVMRoute(r.Str())
 	n.Config.read(r)
-	n.Load = int(r.int())
-	n.New = r.bool()
-	n.Removed = r.int()
-	n.Resync = r.bool()
+	n.Load = int(r.Int())
+	n.New = r.Bool()
+	n.Removed = r.Int()
+	n.Resync = r.Bool()
 	n.Hold.read(r)
-	n.VHosts = readList(r, func() (v VHost) { v.read(r); return })
+	n.VHosts = canonical.ReadList(r, func() (v VHost) { v.read(r); return })
 	var before []string
-	n.Linger = readList(r, func() (l Linger) {
+	n.Linger = canonical.ReadList(r, func() (l Linger) {
 		l.read(r, before)
 		before = l.Aliases
 		return
 	})
-	n.Source = r.internedStr()
-	n.Replica = r.internedStr()
-	n.Since = r.int()
-	n.Modified = r.int()
+	n.Source = r.InternedStr()
+	n.Replica = r.InternedStr()
+	n.Since = r.Int()
+	n.Modified = r.Int()
 	if optional > 0 {
-		n.Missing = readList(r, func() (m Missing) { m.read(r); return })
+		n.Missing = canonical.ReadList(r, func() (m Missing) { m.read(r); return })
 	}
 	if optional > 1 {
-		n.sessionHosts = readStrings[string](r)
+		n.sessionHosts = canonical.ReadStrings[string](r)
 	}
-	if optional > 2 && !r.skipNil() {
+	if optional > 2 && !r.SkipNil() {
 		n.former = readFormerSite(r)
 	}
 	if optional > 3 {
@@ -247,46 +249,46 @@ func (n *Node) read(r *reader) {
 	}
 }
 
-func (m *Missing) write(w *writer) {
-	w.array(4)
-	w.str(m.Alias)
-	w.str(string(m.Context))
-	w.int(int64(m.Limit))
-	w.int(m.Since)
+func (m *Missing) write(w *canonical.Writer) {
+	w.Array(4)
+	w.Str(m.Alias)
+	w.Str(string(m.Context))
+	w.Int(int64(m.Limit))
+	w.Int(m.Since)
 }
 
-func (m *Missing) read(r *reader) {
-	r.array(4)
-	m.Alias = r.str()
-	m.Context = Path(r.str())
-	m.Limit = Limit(r.boundedInt(255))
-	m.Since = r.int()
+func (m *Missing) read(r *canonical.Reader) {
+	r.Array(4)
+	m.Alias = r.Str()
+	m.Context = Path(r.Str())
+	m.Limit = Limit(r.BoundedInt(255))
+	m.Since = r.Int()
 }
 
-func (v *VHost) write(w *writer) {
-	w.arrayWithOptional(3, v.Partial)
-	w.int(int64(v.ID))
-	writeStrings(w, v.Aliases)
-	w.array(len(v.Contexts))
+func (v *VHost) write(w *canonical.Writer) {
+	w.ArrayWithOptional(3, v.Partial)
+	w.Int(int64(v.ID))
+	canonical.WriteStrings(w, v.Aliases)
+	w.Array(len(v.Contexts))
 	for i := range v.Contexts {
 		v.Contexts[i].write(w)
 	}
 	if v.Partial {
-		w.bool(true)
+		w.Bool(true)
 	}
 }
 
-func (v *VHost) read(r *reader) {
-	more := r.arrayWithOptional(3)
-	v.ID = int(r.int())
-	v.Aliases = readStrings[string](r)
-	v.Contexts = readList(r, func() (c Context) { c.read(r); return })
+func (v *VHost) read(r *canonical.Reader) {
+	more := r.ArrayWithOptional(3)
+	v.ID = int(r.Int())
+	v.Aliases = canonical.ReadStrings[string](r)
+	v.Contexts = canonical.ReadList(r, func() (c Context) { c.read(r); return })
 	if more {
-		v.Partial = r.bool()
+		v.Partial = r.Bool()
 	}
 }
 
-func (c *Context) write(w *writer) {
+func (c *Context) write(w *canonical.Writer) {
 	optional := 0
 	switch {
 	case c.NotLive != HoldNone:
@@ -296,87 +298,87 @@ func (c *Context) write(w *writer) {
 	case c.Ramp != Ramp{}:
 		optional = 1
 	}
-	w.array(3 + optional)
-	w.str(string(c.Path))
-	w.int(int64(c.Status))
+	w.Array(3 + optional)
+	w.Str(string(c.Path))
+	w.Int(int64(c.Status))
 	c.Hold.write(w)
 	if optional > 0 {
 		c.Ramp.write(w)
 	}
 	if optional > 1 {
-		w.int(c.Unconfirmed)
+		w.Int(c.Unconfirmed)
 	}
 	if optional > 2 {
-		w.int(int64(c.NotLive))
+		w.Int(int64(c.NotLive))
 	}
 }
 
-func (c *Context) read(r *reader) {
-	optional := r.arrayWithUpTo(3, 3)
-	c.Path = Path(r.internedStr())
-	c.Status = Status(r.boundedInt(int64(Stopped)))
+func (c *Context) read(r *canonical.Reader) {
+	optional := r.ArrayWithUpTo(3, 3)
+	c.Path = Path(r.InternedStr())
+	c.Status = Status(r.BoundedInt(int64(Stopped)))
 	c.Hold.read(r)
 	if optional > 0 {
 		c.Ramp.read(r)
 	}
 	if optional > 1 {
-		c.Unconfirmed = r.int()
+		c.Unconfirmed = r.Int()
 	}
 	if optional > 2 {
-		c.NotLive = HoldMode(r.boundedInt(int64(HoldAll)))
+		c.NotLive = HoldMode(r.BoundedInt(int64(HoldAll)))
 	}
 }
 
 // write encodes l. If the same argument is true, l has the aliases of the preceding lingering
 // context, and nil is written in their place. This avoids repeating a worker's thousands of aliases
 // for each of its thousands of contexts.
-func (l *Linger) write(w *writer, same bool) {
-	w.array(3)
+func (l *Linger) write(w *canonical.Writer, same bool) {
+	w.Array(3)
 	if same {
-		w.null()
+		w.Null()
 	} else {
-		writeStrings(w, l.Aliases)
+		canonical.WriteStrings(w, l.Aliases)
 	}
-	w.str(string(l.Path))
-	w.int(l.Until)
+	w.Str(string(l.Path))
+	w.Int(l.Until)
 }
 
-func (l *Linger) read(r *reader, before []string) {
-	r.array(3)
-	if l.Aliases = before; !r.skipNil() {
-		l.Aliases = readStrings[string](r)
+func (l *Linger) read(r *canonical.Reader, before []string) {
+	r.Array(3)
+	if l.Aliases = before; !r.SkipNil() {
+		l.Aliases = canonical.ReadStrings[string](r)
 	}
-	l.Path = Path(r.str())
-	l.Until = r.int()
+	l.Path = Path(r.Str())
+	l.Until = r.Int()
 }
 
-func (b *Balancer) write(w *writer) {
-	w.array(9)
-	w.str(b.Name)
-	w.int(b.Number)
-	w.bool(b.Sticky)
-	w.bool(b.StickyForce)
-	w.bool(b.StickyDrop)
-	w.str(b.Cookie)
-	w.str(b.PathParam)
-	w.int(int64(b.WaitWorker))
-	w.int(int64(b.MaxAttempts))
+func (b *Balancer) write(w *canonical.Writer) {
+	w.Array(9)
+	w.Str(b.Name)
+	w.Int(b.Number)
+	w.Bool(b.Sticky)
+	w.Bool(b.StickyForce)
+	w.Bool(b.StickyDrop)
+	w.Str(b.Cookie)
+	w.Str(b.PathParam)
+	w.Int(int64(b.WaitWorker))
+	w.Int(int64(b.MaxAttempts))
 }
 
-func (b *Balancer) read(r *reader) {
-	r.array(9)
-	b.Name = r.str()
-	b.Number = r.int()
-	b.Sticky = r.bool()
-	b.StickyForce = r.bool()
-	b.StickyDrop = r.bool()
-	b.Cookie = r.str()
-	b.PathParam = r.str()
-	b.WaitWorker = int(r.int())
-	b.MaxAttempts = int(r.int())
+func (b *Balancer) read(r *canonical.Reader) {
+	r.Array(9)
+	b.Name = r.Str()
+	b.Number = r.Int()
+	b.Sticky = r.Bool()
+	b.StickyForce = r.Bool()
+	b.StickyDrop = r.Bool()
+	b.Cookie = r.Str()
+	b.PathParam = r.Str()
+	b.WaitWorker = int(r.Int())
+	b.MaxAttempts = int(r.Int())
 }
 
-func (i *Intent) write(w *writer) {
+func (i *Intent) write(w *canonical.Writer) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
 	case i.balancer != "":
@@ -386,18 +388,18 @@ func (i *Intent) write(w *writer) {
 	case i.Weight != Weight{}:
 		optional = 1
 	}
-	w.array(4 + optional)
-	w.str(string(i.Route))
+	w.Array(4 + optional)
+	w.Str(string(i.Route))
 	i.Hold.write(w)
-	w.array(len(i.Contexts))
+	w.Array(len(i.Contexts))
 	for k := range i.Contexts {
 		c := &i.Contexts[k]
-		w.array(3)
-		w.str(c.Alias)
-		w.str(string(c.Path))
+		w.Array(3)
+		w.Str(c.Alias)
+		w.Str(string(c.Path))
 		c.Hold.write(w)
 	}
-	w.int(i.Left)
+	w.Int(i.Left)
 	if optional > 0 {
 		i.Weight.write(w)
 	}
@@ -405,22 +407,22 @@ func (i *Intent) write(w *writer) {
 		i.Placement.write(w)
 	}
 	if optional > 2 {
-		w.str(i.balancer)
+		w.Str(i.balancer)
 	}
 }
 
-func (i *Intent) read(r *reader) {
-	optional := r.arrayWithUpTo(4, 3)
-	i.Route = JVMRoute(r.str())
+func (i *Intent) read(r *canonical.Reader) {
+	optional := r.ArrayWithUpTo(4, 3)
+	i.Route = JVMRoute(r.Str())
 	i.Hold.read(r)
-	i.Contexts = readList(r, func() (c ContextHold) {
-		r.array(3)
-		c.Alias = r.str()
-		c.Path = Path(r.internedStr())
+	i.Contexts = canonical.ReadList(r, func() (c ContextHold) {
+		r.Array(3)
+		c.Alias = r.Str()
+		c.Path = Path(r.InternedStr())
 		c.Hold.read(r)
 		return
 	})
-	i.Left = r.int()
+	i.Left = r.Int()
 	if optional > 0 {
 		i.Weight.read(r)
 	}
@@ -428,42 +430,42 @@ func (i *Intent) read(r *reader) {
 		i.Placement.read(r)
 	}
 	if optional > 2 {
-		i.balancer = r.internedStr()
+		i.balancer = r.InternedStr()
 	}
 }
 
-func writeApps(list []AppHold) func(*writer) {
-	return func(w *writer) {
-		w.array(len(list))
+func writeApps(list []AppHold) func(*canonical.Writer) {
+	return func(w *canonical.Writer) {
+		w.Array(len(list))
 		for i := range list {
 			h := &list[i]
-			w.arrayWithOptional(4, h.otherNames != "")
-			w.str(h.Alias)
-			w.str(string(h.Path))
+			w.ArrayWithOptional(4, h.otherNames != "")
+			w.Str(h.Alias)
+			w.Str(string(h.Path))
 			h.Hold.write(w)
-			w.str(h.Page)
+			w.Str(h.Page)
 			if h.otherNames != "" {
-				w.str(h.otherNames)
+				w.Str(h.otherNames)
 			}
 		}
 	}
 }
 
-func readApps(list *[]AppHold, r *reader) {
-	*list = readList(r, func() (h AppHold) {
-		hasNames := r.arrayWithOptional(4)
-		h.Alias = r.str()
-		h.Path = Path(r.str())
+func readApps(list *[]AppHold, r *canonical.Reader) {
+	*list = canonical.ReadList(r, func() (h AppHold) {
+		hasNames := r.ArrayWithOptional(4)
+		h.Alias = r.Str()
+		h.Path = Path(r.Str())
 		h.Hold.read(r)
-		h.Page = r.str()
+		h.Page = r.Str()
 		if hasNames {
-			h.otherNames = r.str()
+			h.otherNames = r.Str()
 		}
 		return
 	})
 }
 
-func (m *domainTombstone) write(w *writer) {
+func (m *domainTombstone) write(w *canonical.Writer) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
 	case m.former != nil:
@@ -473,14 +475,14 @@ func (m *domainTombstone) write(w *writer) {
 	case m.Balancer != "":
 		optional = 1
 	}
-	w.array(3 + optional)
-	w.str(string(m.Route))
-	w.str(m.Domain)
-	w.int(m.Since)
+	w.Array(3 + optional)
+	w.Str(string(m.Route))
+	w.Str(m.Domain)
+	w.Int(m.Since)
 	if optional > 0 {
-		w.array(2)
-		w.str(m.Balancer)
-		w.int(m.BalancerNumber)
+		w.Array(2)
+		w.Str(m.Balancer)
+		w.Int(m.BalancerNumber)
 	}
 	if optional > 1 {
 		m.Placement.write(w)
@@ -490,14 +492,14 @@ func (m *domainTombstone) write(w *writer) {
 	}
 }
 
-func (m *domainTombstone) read(r *reader) {
-	optional := r.arrayWithUpTo(3, 3)
-	m.Route = JVMRoute(r.str())
-	m.Domain = r.str()
-	m.Since = r.int()
+func (m *domainTombstone) read(r *canonical.Reader) {
+	optional := r.ArrayWithUpTo(3, 3)
+	m.Route = JVMRoute(r.Str())
+	m.Domain = r.Str()
+	m.Since = r.Int()
 	if optional > 0 {
-		r.array(2)
-		m.Balancer, m.BalancerNumber = r.str(), r.int()
+		r.Array(2)
+		m.Balancer, m.BalancerNumber = r.Str(), r.Int()
 	}
 	if optional > 1 {
 		m.Placement.read(r)
@@ -507,18 +509,18 @@ func (m *domainTombstone) read(r *reader) {
 	}
 }
 
-func (o *outcome) write(w *writer) {
-	w.array(4)
-	w.id(o.ID)
-	w.int(int64(o.Code))
-	w.str(o.Mess)
-	w.int(o.Time)
+func (o *outcome) write(w *canonical.Writer) {
+	w.Array(4)
+	w.ID(o.ID)
+	w.Int(int64(o.Code))
+	w.Str(o.Mess)
+	w.Int(o.Time)
 }
 
-func (o *outcome) read(r *reader) {
-	r.array(4)
-	r.bytes(o.ID[:])
-	o.Code = Code(r.boundedInt(int64(Mem)))
-	o.Mess = r.str()
-	o.Time = r.int()
+func (o *outcome) read(r *canonical.Reader) {
+	r.Array(4)
+	r.Bytes(o.ID[:])
+	o.Code = Code(r.BoundedInt(int64(Mem)))
+	o.Mess = r.Str()
+	o.Time = r.Int()
 }

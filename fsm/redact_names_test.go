@@ -92,8 +92,8 @@ func TestChangeOfOnlySecretsHasNoOtherEffectFromSchema8(t *testing.T) {
 			Command{Op: OpRemove, Route: "blue1", Whole: true}, Command{Op: OpRemove, Route: "blue2", Whole: true})
 		s.putSettings(*settings("/?key=old")) // leaves more removed workers than the limit allows
 		s = mustAccept(t, s, Command{Op: OpSettings, Settings: settings(c.to)})
-		if to := s.Settings().Rules[0].To; to != c.to || (s.removed.size == 1) != c.trims {
-			t.Errorf("%+v: got %s and %d removed workers", c, to, s.removed.size)
+		if to := s.Settings().Rules[0].To; to != c.to || (s.removed.Size == 1) != c.trims {
+			t.Errorf("%+v: got %s and %d removed workers", c, to, s.removed.Size)
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // reverseOrder gives pseudonyms to the names a and b that sort the other way round.
@@ -60,10 +62,10 @@ func TestStoredRolloutMustHaveAKnownStateAndStep(t *testing.T) {
 		state RolloutState
 		step  int
 		want  error
-	}{{RolloutRolledBack, 1, nil}, {RolloutRolledBack + 1, 0, errNotCanonical}, {0, -1, errNotCanonical}, {0, 2, errNotCanonical}} {
-		var w writer
+	}{{RolloutRolledBack, 1, nil}, {RolloutRolledBack + 1, 0, canonical.ErrNotCanonical}, {0, -1, canonical.ErrNotCanonical}, {0, 2, canonical.ErrNotCanonical}} {
+		var w canonical.Writer
 		(&Rollout{State: c.state, Step: c.step, Plan: RolloutPlan{Steps: []int{100}}}).write(&w)
-		err := decodeExactly(w.b, new(Rollout).read)
+		err := canonical.DecodeExactly(w.Buffer, new(Rollout).read)
 		if !errors.Is(err, c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/quorate/quorate/fsm/internal/canonical"
+
 // A Replay applies a sequence of entries about twice as fast as Apply. It does not hash the
 // intermediate states, and it modifies one state in place instead of creating a new one per entry.
 type Replay struct{ next State }
@@ -31,14 +33,14 @@ func (r *Replay) Next(e Entry) (*State, []Result, error) {
 func (r *Replay) State() (*State, error) {
 	s := New()
 	var err error
-	w := new(writer)
-	r.next.freeze().eachRecord(func(kind byte, _ string, value func(*writer)) {
+	w := new(canonical.Writer)
+	r.next.freeze().eachRecord(func(kind byte, _ string, value func(*canonical.Writer)) {
 		if err != nil {
 			return
 		}
-		w.b = w.b[:0]
+		w.Buffer = w.Buffer[:0]
 		value(w)
-		err = s.readRecord(kind, w.b)
+		err = s.readRecord(kind, w.Buffer)
 	})
 	if s.Schema() < departuresSchema {
 		s.departures = r.next.departures // eachRecord omits them

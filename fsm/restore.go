@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // A Restore is the plan for restoring a backup. Applying its commands to the state for which it was
@@ -32,15 +34,15 @@ type Restore struct {
 func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restore {
 	backup = s.withLiveVersions(withLostDomains(backup))
 	scratch := *s
-	r := restorePlanner{state: &scratch, original: s, backup: backup, running: newTree[bool](), sessions: newTree[*Balancer](), holdErrors: newTree[string]()}
+	r := restorePlanner{state: &scratch, original: s, backup: backup, running: cow.NewTree[bool](), sessions: cow.NewTree[*Balancer](), holdErrors: cow.NewTree[string]()}
 	r.laterReleases = findLaterReleases(s, backup)
 	for _, b := range backup.Balancers() {
-		r.sessions.put(b.Name, b)
+		r.sessions.Put(b.Name, b)
 	}
 	for _, n := range s.Nodes() {
 		if n.Removed == 0 && !n.Config.Fixed && isRunning(n.Route) {
-			r.running.put(string(n.Route), true)
-			r.sessions.put(n.Config.Balancer, s.Balancer(n.Config.Balancer))
+			r.running.Put(string(n.Route), true)
+			r.sessions.Put(n.Config.Balancer, s.Balancer(n.Config.Balancer))
 		}
 	}
 	if s.Settings().hasSameSites(backup.Settings()) {
@@ -97,9 +99,9 @@ type restorePlanner struct {
 	state      *State // the result of the commands so far; not frozen
 	original   *State
 	backup     *State
-	running    tree[bool]      // by route
-	sessions   tree[*Balancer] // the session settings that each balancer must have in the end
-	holdErrors tree[string]    // by route: why a hold or a weight was rejected
+	running    cow.Tree[bool]      // by route
+	sessions   cow.Tree[*Balancer] // the session settings that each balancer must have in the end
+	holdErrors cow.Tree[string]    // by route: why a hold or a weight was rejected
 
 	laterReleases []scope // the applications that have had a rollout since the backup
 }
@@ -140,7 +142,7 @@ func (r *restorePlanner) skipIf(what, reason string) {
 }
 
 func (r *restorePlanner) isRunning(route JVMRoute) bool {
-	running, _ := r.running.get(string(route))
+	running, _ := r.running.Get(string(route))
 	return running
 }
 
@@ -183,7 +185,7 @@ func (r *restorePlanner) dropWorkers() {
 		if n.Removed != 0 || r.isRunning(n.Route) {
 			continue
 		}
-		want, _ := r.sessions.get(n.Config.Balancer)
+		want, _ := r.sessions.Get(n.Config.Balancer)
 		if !sameWorker(n, r.backup.registeredNode(n.Route)) || (!n.Config.Fixed && !sameSessions(want, r.state.Balancer(n.Config.Balancer))) {
 			r.skipIf("removal of "+string(n.Route), r.add(Command{Op: OpDrop, Route: n.Route, Reason: "restore"}))
 		}
@@ -202,7 +204,7 @@ func (r *restorePlanner) registerWorkers() {
 			continue
 		}
 		what := "worker " + string(n.Route)
-		owner, _ := r.state.byAddress.get(n.Config.address())
+		owner, _ := r.state.byAddress.Get(n.Config.address())
 		switch is := r.state.registeredNode(n.Route); {
 		case is != nil && n.Config.Fixed && !is.Config.Fixed:
 			r.skipIf(what, "a running worker has registered with the name of this static worker")
@@ -220,7 +222,7 @@ func (r *restorePlanner) registerWorkers() {
 
 // register adds the commands that register a worker of the backup.
 func (r *restorePlanner) register(n *Node) (rejection string) {
-	sessions, _ := r.sessions.get(n.Config.Balancer)
+	sessions, _ := r.sessions.Get(n.Config.Balancer)
 	config := n.Config.withSessions(sessions)
 	cmds := []Command{
 		{Op: OpConfig, Route: n.Route, Config: &config, Source: n.Source, Replica: n.Replica},

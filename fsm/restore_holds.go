@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // intentCommands returns the commands that recreate the holds and the weight of i, which can be nil.
@@ -70,18 +72,18 @@ func diffHolds(have, want []Command) (ended, missing []Command) {
 		}
 		return string(c.Context) + keySeparator + c.Alias
 	}
-	unmatched := newTree[*Command]()
+	unmatched := cow.NewTree[*Command]()
 	for i := range have {
-		unmatched.put(target(&have[i]), &have[i])
+		unmatched.Put(target(&have[i]), &have[i])
 	}
 	for _, c := range want {
-		old, _ := unmatched.get(target(&c))
+		old, _ := unmatched.Get(target(&c))
 		if old == nil || !sameHold(old, &c) {
 			missing = append(missing, c)
 		}
-		unmatched.del(target(&c))
+		unmatched.Del(target(&c))
 	}
-	for c := range unmatched.all() {
+	for c := range unmatched.All() {
 		end := Command{Op: OpRelease, Route: c.Route, Alias: c.Alias, Context: c.Context}
 		if c.Op == OpWeight {
 			end = SetWeight(c.Route, DefaultWeight)
@@ -128,7 +130,7 @@ func (r *restorePlanner) restoreIntents() {
 	for _, route := range slices.Compact(slices.Sorted(slices.Values(routes))) {
 		current := func() []Command { return intentCommands(r.state.Intent(route)) }
 		if missing := r.endHolds(current, r.wantedIntent(route)); len(missing) > 0 {
-			r.holdErrors.put(string(route), r.addHolds(missing))
+			r.holdErrors.Put(string(route), r.addHolds(missing))
 		}
 	}
 }
@@ -147,7 +149,7 @@ func (r *restorePlanner) addHolds(cmds []Command) (rejection string) {
 func (r *restorePlanner) skipMissingIntents() {
 	for _, i := range r.backup.Intents() {
 		_, missing := diffHolds(r.restorableCommands(r.state, r.state.Intent(i.Route)), r.restorableCommands(r.backup, i))
-		why, _ := r.holdErrors.get(string(i.Route))
+		why, _ := r.holdErrors.Get(string(i.Route))
 		for _, c := range missing {
 			if r.isOfLaterRelease(c) || r.hasBecomeLive(i.Route) {
 				r.skipIf(describeHold(c), laterRelease)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // A Rollout moves the new sessions of an application from its old version to a new one, in steps. It
@@ -284,16 +286,16 @@ func isRouteSet(list []JVMRoute) bool {
 
 func numberCodec[T ~uint8 | ~int64]() fieldCodec[T] {
 	return fieldCodec[T]{
-		write: func(w *writer, v T) { w.int(int64(v)) },
-		read:  func(r *reader) T { return T(r.int()) },
+		write: func(w *canonical.Writer, v T) { w.Int(int64(v)) },
+		read:  func(r *canonical.Reader) T { return T(r.Int()) },
 		text:  func(v T) string { return strconv.FormatInt(int64(v), 10) },
 	}
 }
 
 func namedStringCodec[T ~string](rename func(Names, T) T) fieldCodec[T] {
 	return fieldCodec[T]{
-		write:  func(w *writer, v T) { w.str(string(v)) },
-		read:   func(r *reader) T { return T(r.str()) },
+		write:  func(w *canonical.Writer, v T) { w.Str(string(v)) },
+		read:   func(r *canonical.Reader) T { return T(r.Str()) },
 		text:   func(v T) string { return string(v) },
 		rename: rename,
 	}
@@ -302,8 +304,8 @@ func namedStringCodec[T ~string](rename func(Names, T) T) fieldCodec[T] {
 // nameSetCodec returns the codec of a sorted list of names.
 func nameSetCodec[T ~string](rename func(Names, T) T) fieldCodec[[]T] {
 	return fieldCodec[[]T]{
-		write: writeStrings[T],
-		read:  readStrings[T],
+		write: canonical.WriteStrings[T],
+		read:  canonical.ReadStrings[T],
 		same:  slices.Equal[[]T],
 		clone: slices.Clone[[]T],
 		rename: func(n Names, list []T) []T {
@@ -327,26 +329,26 @@ var (
 
 	routesCodec   = nameSetCodec(Names.renameRoute)
 	outcomesCodec = fieldCodec[Outcomes]{
-		write: func(w *writer, o Outcomes) {
-			w.array(2)
-			w.int(o.Requests)
-			w.int(o.Failures)
+		write: func(w *canonical.Writer, o Outcomes) {
+			w.Array(2)
+			w.Int(o.Requests)
+			w.Int(o.Failures)
 		},
-		read: func(r *reader) Outcomes {
-			r.array(2)
-			return Outcomes{r.int(), r.int()}
+		read: func(r *canonical.Reader) Outcomes {
+			r.Array(2)
+			return Outcomes{r.Int(), r.Int()}
 		},
 		same: func(a, b Outcomes) bool { return a == b },
 	}
 )
 
-func (r *Rollout) write(w *writer) { rolloutFields.write(w, r) }
+func (r *Rollout) write(w *canonical.Writer) { rolloutFields.write(w, r) }
 
-func (r *Rollout) read(in *reader) {
+func (r *Rollout) read(in *canonical.Reader) {
 	rolloutFields.read(in, r)
 	isInRange := r.State <= RolloutRolledBack && r.hasValidStep()
-	if in.err == nil && !isInRange {
-		in.err = errNotCanonical
+	if in.Err == nil && !isInRange {
+		in.Err = canonical.ErrNotCanonical
 	}
 }
 

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/quorate/quorate/fsm/internal/canonical"
+
 const registeredBalancerField = "registered_balancer"
 
 // A Condition is an item of a rule's `when`. Exactly one of Header, Cookie, Query and Field names
@@ -30,19 +32,19 @@ var conditionFields = fieldTable[Condition]{
 // optionalTextCodec is the codec of a text for which "" differs from not being set. The text is
 // encoded as a list of at most one item.
 var optionalTextCodec = fieldCodec[*string]{
-	write: func(w *writer, text *string) {
+	write: func(w *canonical.Writer, text *string) {
 		if text == nil {
-			w.array(0)
+			w.Array(0)
 			return
 		}
-		w.array(1)
-		w.str(*text)
+		w.Array(1)
+		w.Str(*text)
 	},
-	read: func(r *reader) *string {
-		if !r.arrayWithOptional(0) {
+	read: func(r *canonical.Reader) *string {
+		if !r.ArrayWithOptional(0) {
 			return nil
 		}
-		return new(r.str())
+		return new(r.Str())
 	},
 	same: func(a, b *string) bool {
 		if a == nil || b == nil {

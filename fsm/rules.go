@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // A Rule is an element of shared.rules. It consists of matchers and of keys that specify how a
@@ -193,20 +195,20 @@ var pageFields = fieldTable[ErrorPage]{
 // Codecs for the value types that only rules use.
 var (
 	portsCodec = fieldCodec[[]int]{
-		write: func(w *writer, list []int) {
-			w.array(len(list))
+		write: func(w *canonical.Writer, list []int) {
+			w.Array(len(list))
 			for _, port := range list {
-				w.int(int64(port))
+				w.Int(int64(port))
 			}
 		},
-		read:  func(r *reader) []int { return readList(r, func() int { return int(r.int()) }) },
+		read:  func(r *canonical.Reader) []int { return canonical.ReadList(r, func() int { return int(r.Int()) }) },
 		same:  slices.Equal[[]int],
 		clone: slices.Clone[[]int],
 		size:  func(list []int) int { return 3 * len(list) },
 	}
 	autoBytesCodec = fieldCodec[*int64]{
-		write: writeOpt[int64],
-		read:  readOpt[int64],
+		write: canonical.WriteOpt[int64],
+		read:  canonical.ReadOpt[int64],
 		text:  orAuto(func(n int64) string { return strconv.FormatInt(n, 10) }),
 		clone: clonePtr[int64],
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // fullRule returns a rule with every field of schema version 3 set.
@@ -120,7 +122,7 @@ func TestRuleEncodingRoundTrip(t *testing.T) {
 		x := getScratch()
 		defer scratchPool.Put(x)
 		ruleFields.write(x, &r)
-		return bytes.Clone(x.b)
+		return bytes.Clone(x.Buffer)
 	}
 	if b := bytesOf(old); b[0] != 0x96 {
 		t.Errorf("an old rule is written as %x", b)
@@ -139,7 +141,7 @@ func TestRuleEncodingRoundTrip(t *testing.T) {
 		t.Errorf("%+v came back as %+v, %v", e, again, err)
 	}
 	raw[1] = 2 // change the entry's schema version to 2
-	if _, err := DecodeEntry(withChecksum(raw[:len(raw)-4])); !errors.Is(err, errNotCanonical) {
+	if _, err := DecodeEntry(withChecksum(raw[:len(raw)-4])); !errors.Is(err, canonical.ErrNotCanonical) {
 		t.Errorf("an entry of version 2 with new rules: %v", err)
 	}
 	s, _ := mustApply(t, stateWithSchema(t, 3), e)

@@ -33,7 +33,7 @@ func (s *State) BalancerOfWorker(route JVMRoute) string {
 	if n := s.Node(route); n != nil {
 		return n.Config.Balancer
 	}
-	if m, ok := s.tombstones.get(string(route)); ok {
+	if m, ok := s.tombstones.Get(string(route)); ok {
 		return m.value.Balancer
 	}
 	if i := s.Intent(route); i != nil {
@@ -73,7 +73,7 @@ func (s *State) IsInOtherBalancer(p Path, alias, balancer string) bool {
 	isOther := func(other scope) bool {
 		return areDifferentBalancers(balancer, other.balancer) && other.mayHaveName(p, alias)
 	}
-	for n := range s.nodes.all() {
+	for n := range s.nodes.All() {
 		app := scope{path: p, alias: alias, balancer: n.value.Config.Balancer}
 		if isOther(app) && app.contextOn(n.value) != nil {
 			return true

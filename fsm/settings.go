@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // The shared settings are the `shared` keys of the configuration. They are replicated through the
@@ -123,8 +125,8 @@ func initialSettings() Settings {
 // clone returns a deep copy of s.
 func (s *Settings) clone() Settings { return settingsFields.clone(s) }
 
-func (s *Settings) write(w *writer)                 { settingsFields.write(w, s) }
-func (s *Settings) read(r *reader)                  { settingsFields.read(r, s) }
+func (s *Settings) write(w *canonical.Writer)       { settingsFields.write(w, s) }
+func (s *Settings) read(r *canonical.Reader)        { settingsFields.read(r, s) }
 func (s *Settings) withPseudonyms(n Names) Settings { return settingsFields.withPseudonyms(s, n) }
 
 // check returns the reason why s is invalid in the given schema version, or "". The text is stored
@@ -230,8 +232,8 @@ func (k fieldCodec[T]) withRename(rename func(Names, T) T) fieldCodec[T] {
 // Codecs for the value types of the settings.
 var (
 	intCodec = fieldCodec[int]{
-		write: func(w *writer, v int) { w.int(int64(v)) },
-		read:  func(r *reader) int { return int(r.int()) },
+		write: func(w *canonical.Writer, v int) { w.Int(int64(v)) },
+		read:  func(r *canonical.Reader) int { return int(r.Int()) },
 		text:  strconv.Itoa,
 		same:  isEqual[int],
 	}
@@ -242,14 +244,14 @@ var (
 		return strconv.Itoa(v)
 	})
 	autoIntCodec = fieldCodec[*int]{
-		write: writeOpt[int],
-		read:  readOpt[int],
+		write: canonical.WriteOpt[int],
+		read:  canonical.ReadOpt[int],
 		text:  orAuto(strconv.Itoa),
 		clone: clonePtr[int],
 	}
 	millisCodec = fieldCodec[int64]{
-		write: (*writer).int,
-		read:  (*reader).int,
+		write: (*canonical.Writer).Int,
+		read:  (*canonical.Reader).Int,
 		same:  isEqual[int64],
 		text: func(ms int64) string {
 			if ms%1000 == 0 {
@@ -259,8 +261,8 @@ var (
 		},
 	}
 	boolCodec = fieldCodec[bool]{
-		write: (*writer).bool,
-		read:  (*reader).bool,
+		write: (*canonical.Writer).Bool,
+		read:  (*canonical.Reader).Bool,
 		text:  strconv.FormatBool,
 		same:  isEqual[bool],
 	}
@@ -271,14 +273,14 @@ var (
 		return "load_balanced"
 	})
 	autoBoolCodec = fieldCodec[*bool]{
-		write: (*writer).optBool,
-		read:  (*reader).optBool,
+		write: (*canonical.Writer).OptBool,
+		read:  (*canonical.Reader).OptBool,
 		text:  orAuto(strconv.FormatBool),
 		clone: clonePtr[bool],
 	}
 	stringCodec = fieldCodec[string]{
-		write: (*writer).str,
-		read:  (*reader).str,
+		write: (*canonical.Writer).Str,
+		read:  (*canonical.Reader).Str,
 		same:  isEqual[string],
 		text:  func(v string) string { return v },
 		size:  func(v string) int { return len(v) },
@@ -298,8 +300,8 @@ var (
 		return "/" + n("target", v)
 	})
 	stringsCodec = fieldCodec[[]string]{
-		write: writeStrings[string],
-		read:  readStrings[string],
+		write: canonical.WriteStrings[string],
+		read:  canonical.ReadStrings[string],
 		text:  func(list []string) string { return "[" + strings.Join(list, " ") + "]" },
 		same:  slices.Equal[[]string],
 		clone: slices.Clone[[]string],
@@ -317,14 +319,14 @@ var (
 // listCodec returns the codec for a list of records that t describes.
 func listCodec[R any](t fieldTable[R]) fieldCodec[[]R] {
 	return fieldCodec[[]R]{
-		write: func(w *writer, list []R) {
-			w.array(len(list))
+		write: func(w *canonical.Writer, list []R) {
+			w.Array(len(list))
 			for i := range list {
 				t.write(w, &list[i])
 			}
 		},
-		read: func(in *reader) []R {
-			return readList(in, func() (r R) { t.read(in, &r); return })
+		read: func(in *canonical.Reader) []R {
+			return canonical.ReadList(in, func() (r R) { t.read(in, &r); return })
 		},
 		text: func(list []R) string { return strconv.Itoa(len(list)) },
 		same: func(a, b []R) bool {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // A settingsField gives a test access to one field of Settings.
@@ -72,10 +74,10 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 		want := base.clone()
 		setDifferentValue(t, f.in(&want))
 
-		var log writer
+		var log canonical.Writer
 		want.write(&log)
 		var got Settings
-		if err := decodeExactly(log.b, got.read); err != nil {
+		if err := canonical.DecodeExactly(log.Buffer, got.read); err != nil {
 			t.Fatalf("%s: %v", f.name, err)
 		}
 		if !reflect.DeepEqual(got, want) {

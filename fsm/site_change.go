@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // Drains, holds, rollouts and live versions name their application by a host. A change of shared.sites moves
@@ -11,9 +13,9 @@ import (
 // A siteChange carries the records of a state over to other settings.
 type siteChange struct {
 	before  *State
-	next    *State                // a copy of before that receives the records; it keeps the old settings
-	after   *State                // has nothing but the new settings
-	workers tree[[]*registration] // by balancer
+	next    *State                    // a copy of before that receives the records; it keeps the old settings
+	after   *State                    // has nothing but the new settings
+	workers cow.Tree[[]*registration] // by balancer
 }
 
 func (s *Settings) hasSameSites(other *Settings) bool { return sitesCodec.same(s.Sites, other.Sites) }
@@ -21,13 +23,13 @@ func (s *Settings) hasSameSites(other *Settings) bool { return sitesCodec.same(s
 // carryRecordsOver prepares s for new settings. If it returns a refusal, s is unchanged.
 func (s *State) carryRecordsOver(settings *Settings) (refusal string) {
 	next := *s.freeze()
-	c := siteChange{before: s, next: &next, after: New(), workers: newTree[[]*registration]()}
+	c := siteChange{before: s, next: &next, after: New(), workers: cow.NewTree[[]*registration]()}
 	c.after.putSettings(*settings)
 	for _, n := range s.Nodes() {
 		r := n.registered
 		if r == nil {
 			r = &registration{vhosts: n.VHosts, hasSeveral: len(n.VHosts) > 1}
-			planned, _ := c.after.sites.vhosts.get(n.Config.Balancer)
+			planned, _ := c.after.sites.vhosts.Get(n.Config.Balancer)
 			r.usesDefault = s.usesDefaultVHost(r, nil, planned)
 		}
 		if len(r.vhosts) > 0 && !n.Config.IsTCP() {
@@ -46,7 +48,7 @@ func (c *siteChange) succession(balancer string, p Path) succession {
 	if c.before.isTCPPath(p) { // no site has it, before or after
 		return succession{balancer: balancer, path: p, after: c.after.sites}
 	}
-	workers, _ := c.workers.get(balancer)
+	workers, _ := c.workers.Get(balancer)
 	return succession{
 		balancer: balancer,
 		path:     p,
@@ -59,7 +61,7 @@ func (c *siteChange) succession(balancer string, p Path) succession {
 
 // firstDeclarations returns a succession for each balancer that gets its first site with a path.
 func (c *siteChange) firstDeclarations(p Path) (list []succession) {
-	for sites := range c.after.sites.byBalancer.all() {
+	for sites := range c.after.sites.byBalancer.All() {
 		if s := c.succession(sites[0].Balancer, p); s.isFirstDeclaration() {
 			list = append(list, s)
 		}

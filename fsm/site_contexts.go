@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // This file determines the context paths to which a declared site routes.
@@ -20,7 +22,7 @@ type siteVHost struct {
 // planVHosts fills in x.vhosts and x.vhostsByHost.
 func (x *siteIndex) planVHosts(rules []Rule) {
 	var rewriting []*Rule
-	selecting := newTree[[]*Rule]()
+	selecting := cow.NewTree[[]*Rule]()
 	for i := range rules {
 		r := &rules[i]
 		if r.rewriteTarget() != "" {
@@ -29,18 +31,18 @@ func (x *siteIndex) planVHosts(rules []Rule) {
 		appendAt(&selecting, Lower(r.Balancer), r)
 	}
 	var all []*siteVHost
-	for sites := range x.byBalancer.all() {
+	for sites := range x.byBalancer.All() {
 		vhosts := groupByHosts(sites)
 		for _, v := range vhosts {
 			for _, r := range rewriting {
 				v.addRewrite(r, x)
 			}
 		}
-		own, _ := selecting.get(sites[0].Balancer)
+		own, _ := selecting.Get(sites[0].Balancer)
 		for _, r := range own {
 			vhosts[0].addSelection(r, rewriting)
 		}
-		x.vhosts.put(sites[0].Balancer, vhosts)
+		x.vhosts.Put(sites[0].Balancer, vhosts)
 		all = append(all, vhosts...)
 	}
 	x.vhostsByHost = newListIndex(all, func(v *siteVHost) []string { return v.hosts })

@@ -1,19 +1,23 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
+)
 
 // resolveOutages gives each outage the hosts of the sites that now route to its application. It ends the outage
 // if there is none, because no worker could.
 func (t applier) resolveOutages(before *siteIndex) {
 	addedByBalancer := t.sites.vhostsAddedSince(before)
 	for _, o := range t.Outages() {
-		if _, hadSites := before.vhosts.get(o.Balancer); !t.hasSites(o.Balancer) && !hadSites {
+		if _, hadSites := before.vhosts.Get(o.Balancer); !t.hasSites(o.Balancer) && !hadSites {
 			continue
 		}
 		if t.isTCPPath(o.Path) {
 			continue
 		}
-		added, _ := addedByBalancer.get(o.Balancer)
+		added, _ := addedByBalancer.Get(o.Balancer)
 		site := t.sites.vhostOfOutage(o, added)
 		switch {
 		case site == nil:
@@ -30,9 +34,9 @@ func (t applier) resolveOutages(before *siteIndex) {
 }
 
 // vhostsAddedSince returns the virtual hosts that an earlier index lacks, by balancer.
-func (x *siteIndex) vhostsAddedSince(before *siteIndex) tree[[]*siteVHost] {
-	added := newTree[[]*siteVHost]()
-	for planned := range x.vhosts.all() {
+func (x *siteIndex) vhostsAddedSince(before *siteIndex) cow.Tree[[]*siteVHost] {
+	added := cow.NewTree[[]*siteVHost]()
+	for planned := range x.vhosts.All() {
 		for _, v := range planned {
 			if before.vhostWithHosts(v.balancer, v.hosts) == nil {
 				appendAt(&added, v.balancer, v)

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // A worker whose balancer has declared sites is stored in two forms. Its registration has the virtual hosts
@@ -83,7 +85,7 @@ func (s *State) plannedVHostsOf(n *Node) ([]*siteVHost, bool) {
 	if n.Config.IsTCP() {
 		return nil, false
 	}
-	return s.sites.vhosts.get(n.Config.Balancer)
+	return s.sites.vhosts.Get(n.Config.Balancer)
 }
 
 // resolveSites converts n, a copy in the form of AsRegistered, to the form in which it is stored. The
@@ -284,26 +286,26 @@ func (s *State) UnroutedContexts(n *Node) []VHost {
 	return unrouted
 }
 
-func (r *registration) write(w *writer) {
+func (r *registration) write(w *canonical.Writer) {
 	if r.usesDefault {
-		w.array(3)
+		w.Array(3)
 	} else {
-		w.array(2)
+		w.Array(2)
 	}
-	w.array(len(r.vhosts))
+	w.Array(len(r.vhosts))
 	for i := range r.vhosts {
 		r.vhosts[i].write(w)
 	}
-	w.bool(r.hasSeveral)
+	w.Bool(r.hasSeveral)
 	if r.usesDefault {
-		w.bool(true)
+		w.Bool(true)
 	}
 }
 
-func readRegistration(r *reader) *registration {
-	hasOptional := r.arrayWithOptional(2)
-	vhosts := readList(r, func() (v VHost) { v.read(r); return })
-	return &registration{vhosts: vhosts, hasSeveral: r.bool(), usesDefault: hasOptional && r.bool()}
+func readRegistration(r *canonical.Reader) *registration {
+	hasOptional := r.ArrayWithOptional(2)
+	vhosts := canonical.ReadList(r, func() (v VHost) { v.read(r); return })
+	return &registration{vhosts: vhosts, hasSeveral: r.Bool(), usesDefault: hasOptional && r.Bool()}
 }
 
 func (v *VHost) sharesPathWith(other VHost) bool {

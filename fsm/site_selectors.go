@@ -80,7 +80,7 @@ func (x *siteIndex) nameOf(v *siteVHost, context Path) string {
 
 // vhostsWith returns the virtual hosts of a balancer's sites that can have a context.
 func (x *siteIndex) vhostsWith(balancer string, context Path) []*siteVHost {
-	planned, _ := x.vhosts.get(balancer)
+	planned, _ := x.vhosts.Get(balancer)
 	return filtered(planned, func(v *siteVHost) bool { return v.canHave(context, x) })
 }
 

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // A Site is an element of shared.sites. Its requests reach only its balancer, and no other requests do,
@@ -53,13 +55,13 @@ func checkSites(list []Site) string {
 	if len(list) > MaxSites {
 		return "too many sites: the limit is " + strconv.Itoa(MaxSites)
 	}
-	seen := newTree[bool]()
+	seen := cow.NewTree[bool]()
 	for _, site := range list {
 		for _, host := range site.Hosts {
-			if _, isDuplicate := seen.get(host + site.Path); isDuplicate {
+			if _, isDuplicate := seen.Get(host + site.Path); isDuplicate {
 				return "shared.sites declares " + host + site.Path + " twice"
 			}
-			seen.put(host+site.Path, true)
+			seen.Put(host+site.Path, true)
 		}
 	}
 	return siteFields.checkAll(list)
@@ -77,13 +79,13 @@ func (s *Settings) checkSiteBalancers() string {
 type siteIndex struct {
 	byURL        listIndex[*Site] // by host, followed by the path
 	byHost       listIndex[*Site]
-	byBalancer   tree[[]*Site]
-	vhosts       tree[[]*siteVHost] // by balancer
+	byBalancer   cow.Tree[[]*Site]
+	vhosts       cow.Tree[[]*siteVHost] // by balancer
 	vhostsByHost listIndex[*siteVHost]
 }
 
 func indexSites(s *Settings) *siteIndex {
-	x := &siteIndex{byBalancer: newTree[[]*Site](), vhosts: newTree[[]*siteVHost]()}
+	x := &siteIndex{byBalancer: cow.NewTree[[]*Site](), vhosts: cow.NewTree[[]*siteVHost]()}
 	sites := make([]*Site, len(s.Sites))
 	for i := range s.Sites {
 		sites[i] = &s.Sites[i]
@@ -104,9 +106,9 @@ func (s *Site) urls() []string {
 	return urls
 }
 
-func appendAt[T any](t *tree[[]T], key string, element T) {
-	list, _ := t.get(key)
-	t.put(key, append(list, element))
+func appendAt[T any](t *cow.Tree[[]T], key string, element T) {
+	list, _ := t.Get(key)
+	t.Put(key, append(list, element))
 }
 
 // SiteAt returns the declared site to which a host and path belong, or nil. An exact host wins over the most
@@ -142,7 +144,7 @@ func (x *siteIndex) longestPathOf(host, path string) *Site {
 
 // SitesOf returns the declared sites of a balancer, in their order. The caller must not modify them.
 func (s *State) SitesOf(balancer string) []*Site {
-	list, _ := s.sites.byBalancer.get(balancer)
+	list, _ := s.sites.byBalancer.Get(balancer)
 	return list
 }
 

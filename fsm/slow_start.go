@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
+)
 
 // A Ramp is the slow start of a context: the period in which its share of new sessions rises to the
 // normal share. It is recorded when the context begins to serve, so that all replicas agree on it,
@@ -65,14 +69,14 @@ func (r *Ramp) rewindClock(now int64) bool {
 	return true
 }
 
-func (r *Ramp) write(w *writer) {
-	w.array(2)
-	w.int(r.Start)
-	w.int(r.End)
+func (r *Ramp) write(w *canonical.Writer) {
+	w.Array(2)
+	w.Int(r.Start)
+	w.Int(r.End)
 }
 
-func (r *Ramp) read(from *reader) {
-	from.array(2)
-	r.Start = from.int()
-	r.End = from.int()
+func (r *Ramp) read(from *canonical.Reader) {
+	from.Array(2)
+	r.Start = from.Int()
+	r.End = from.Int()
 }

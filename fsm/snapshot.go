@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // snapshotMagic starts a snapshot, which has this layout:
@@ -30,7 +32,7 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 
 	head := binary.BigEndian.AppendUint16([]byte(snapshotMagic), s.Schema())
 	_, err := both.Write(head)
-	s.eachRecord(func(kind byte, _ string, value func(*writer)) {
+	s.eachRecord(func(kind byte, _ string, value func(*canonical.Writer)) {
 		if err == nil {
 			err = writeFrame(both, kind, value)
 		}
@@ -51,15 +53,15 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 	return nil
 }
 
-func writeFrame(out io.Writer, kind byte, value func(*writer)) error {
+func writeFrame(out io.Writer, kind byte, value func(*canonical.Writer)) error {
 	w := getScratch()
 	defer scratchPool.Put(w)
 	value(w)
-	head := append(binary.AppendUvarint(nil, uint64(len(w.b)+1)), kind)
+	head := append(binary.AppendUvarint(nil, uint64(len(w.Buffer)+1)), kind)
 	if _, err := out.Write(head); err != nil {
 		return err
 	}
-	_, err := out.Write(w.b)
+	_, err := out.Write(w.Buffer)
 	return err
 }
 
@@ -139,7 +141,7 @@ func (s *State) readRecord(kind byte, value []byte) error {
 	case kindCluster:
 		return decodeRecord(value, (*cluster).read, func(c *cluster) { s.putCluster(*c) })
 	case kindTime:
-		return decodeRecord(value, func(t *int64, r *reader) { *t = r.int() }, func(t *int64) { s.putTime(*t) })
+		return decodeRecord(value, func(t *int64, r *canonical.Reader) { *t = r.Int() }, func(t *int64) { s.putTime(*t) })
 	case kindSettings:
 		return decodeRecord(value, (*Settings).read, func(v *Settings) { s.putSettings(*v) })
 	case kindBalancer:
@@ -151,7 +153,7 @@ func (s *State) readRecord(kind byte, value []byte) error {
 	case kindTombstone:
 		return decodeRecord(value, (*domainTombstone).read, s.putTombstone)
 	case kindBarred:
-		return decodeRecord(value, func(id *string, r *reader) { *id = r.str() }, func(id *string) { s.putBarred(*id) })
+		return decodeRecord(value, func(id *string, r *canonical.Reader) { *id = r.Str() }, func(id *string) { s.putBarred(*id) })
 	case kindApps:
 		return decodeRecord(value, readApps, func(list *[]AppHold) { s.putApps(*list) })
 	case kindFloating:
@@ -175,16 +177,16 @@ func (s *State) readRecord(kind byte, value []byte) error {
 	case kindToken:
 		return decodeRecord(value, (*Token).read, s.putToken)
 	case kindHost:
-		return decodeRecord(value, func(name *string, r *reader) { *name = r.str() }, func(name *string) { s.putHost(*name) })
+		return decodeRecord(value, func(name *string, r *canonical.Reader) { *name = r.Str() }, func(name *string) { s.putHost(*name) })
 	case kindOutcome:
 		return decodeRecord(value, (*outcome).read, s.putOutcome)
 	}
-	return errNotCanonical
+	return canonical.ErrNotCanonical
 }
 
-func decodeRecord[T any](value []byte, read func(*T, *reader), put func(*T)) error {
+func decodeRecord[T any](value []byte, read func(*T, *canonical.Reader), put func(*T)) error {
 	v := new(T)
-	if err := decodeExactly(value, func(r *reader) { read(v, r) }); err != nil {
+	if err := canonical.DecodeExactly(value, func(r *canonical.Reader) { read(v, r) }); err != nil {
 		return err
 	}
 	put(v)

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // SchemaVersion is the newest version of entries and snapshots that this binary can read and write.
@@ -22,24 +24,24 @@ type State struct {
 	cluster          record[cluster]
 	time             record[int64]
 	settings         record[Settings]
-	redactedSettings *record[Settings]             // settings with secrets masked, or nil if they have no secrets; not hashed
-	nodes            tree[record[Node]]            // by route
-	balancers        tree[record[Balancer]]        // by name
-	intents          tree[record[Intent]]          // by route
-	tombstones       tree[record[domainTombstone]] // by route
-	barred           tree[record[string]]          // banned replicas, by replica ID
-	hosts            tree[record[string]]          // remembered host names
-	apps             record[[]AppHold]             // holds on applications across all workers; the zero record if there are none
-	floating         record[[]FloatingIP]          // holders of floating IP addresses; the zero record if there are none
-	outages          outageList                    // sorted by path
-	departures       departureRecords              // hashed from departuresSchema on
-	rollouts         []*Rollout                    // sorted by path
-	liveVersions     []*LiveVersion                // sorted by path, alias and balancer
-	lostDomains      []*lostDomain                 // sorted by path, domain, alias and balancer
-	rolls            []*Roll                       // sorted by path and alias
-	tokens           []*Token                      // sorted by name
-	acme             acmeRecords                   // the ACME account and certificates
-	redactedACME     acmeRecords                   // the same with their keys masked; not hashed
+	redactedSettings *record[Settings]                 // settings with secrets masked, or nil if they have no secrets; not hashed
+	nodes            cow.Tree[record[Node]]            // by route
+	balancers        cow.Tree[record[Balancer]]        // by name
+	intents          cow.Tree[record[Intent]]          // by route
+	tombstones       cow.Tree[record[domainTombstone]] // by route
+	barred           cow.Tree[record[string]]          // banned replicas, by replica ID
+	hosts            cow.Tree[record[string]]          // remembered host names
+	apps             record[[]AppHold]                 // holds on applications across all workers; the zero record if there are none
+	floating         record[[]FloatingIP]              // holders of floating IP addresses; the zero record if there are none
+	outages          outageList                        // sorted by path
+	departures       departureRecords                  // hashed from departuresSchema on
+	rollouts         []*Rollout                        // sorted by path
+	liveVersions     []*LiveVersion                    // sorted by path, alias and balancer
+	lostDomains      []*lostDomain                     // sorted by path, domain, alias and balancer
+	rolls            []*Roll                           // sorted by path and alias
+	tokens           []*Token                          // sorted by name
+	acme             acmeRecords                       // the ACME account and certificates
+	redactedACME     acmeRecords                       // the same with their keys masked; not hashed
 	dedupe           dedupeWindow
 	sum              hashSum
 
@@ -47,15 +49,15 @@ type State struct {
 
 	// Indexes. They are derived from the records, so they are neither hashed nor included in
 	// snapshots.
-	byNumber         tree[JVMRoute] // number → route
-	byAddress        tree[JVMRoute] // host:port → route, excluding removed nodes
-	byOrigin         tree[JVMRoute] // source address or host, followed by the route → route
-	members          tree[int]      // balancer → number of nodes, including removed ones
-	tallies          tree[tally]    // by balancer, field, rank and value
-	removed          timeIndex      // routes by time of removal
-	lingering        timeIndex      // routes by the earliest expiry of a lingering context
-	tombstonesByTime timeIndex      // routes by the creation time of their tombstone
-	orphanedIntents  timeIndex      // routes that have an Intent but no node, by Intent.Left
+	byNumber         cow.Tree[JVMRoute] // number → route
+	byAddress        cow.Tree[JVMRoute] // host:port → route, excluding removed nodes
+	byOrigin         cow.Tree[JVMRoute] // source address or host, followed by the route → route
+	members          cow.Tree[int]      // balancer → number of nodes, including removed ones
+	tallies          cow.Tree[tally]    // by balancer, field, rank and value
+	removed          cow.TimeIndex      // routes by time of removal
+	lingering        cow.TimeIndex      // routes by the earliest expiry of a lingering context
+	tombstonesByTime cow.TimeIndex      // routes by the creation time of their tombstone
+	orphanedIntents  cow.TimeIndex      // routes that have an Intent but no node, by Intent.Left
 
 	applications applicationIndex // shared.applications by context path and host
 	sites        *siteIndex       // shared.sites
@@ -123,45 +125,45 @@ func New() *State {
 // emptyState returns a state without any records.
 func emptyState() *State {
 	return &State{
-		nodes:            newTree[record[Node]](),
-		balancers:        newTree[record[Balancer]](),
-		intents:          newTree[record[Intent]](),
-		tombstones:       newTree[record[domainTombstone]](),
-		barred:           newTree[record[string]](),
-		hosts:            newTree[record[string]](),
+		nodes:            cow.NewTree[record[Node]](),
+		balancers:        cow.NewTree[record[Balancer]](),
+		intents:          cow.NewTree[record[Intent]](),
+		tombstones:       cow.NewTree[record[domainTombstone]](),
+		barred:           cow.NewTree[record[string]](),
+		hosts:            cow.NewTree[record[string]](),
 		departures:       newDepartureRecords(),
 		sites:            indexSites(new(Settings)),
 		lastHost:         new(hostAddition),
-		byNumber:         newTree[JVMRoute](),
-		byAddress:        newTree[JVMRoute](),
-		byOrigin:         newTree[JVMRoute](),
-		members:          newTree[int](),
-		tallies:          newTree[tally](),
-		removed:          timeIndex{newTree[string]()},
-		lingering:        timeIndex{newTree[string]()},
-		tombstonesByTime: timeIndex{newTree[string]()},
-		orphanedIntents:  timeIndex{newTree[string]()},
+		byNumber:         cow.NewTree[JVMRoute](),
+		byAddress:        cow.NewTree[JVMRoute](),
+		byOrigin:         cow.NewTree[JVMRoute](),
+		members:          cow.NewTree[int](),
+		tallies:          cow.NewTree[tally](),
+		removed:          cow.TimeIndex{cow.NewTree[string]()},
+		lingering:        cow.TimeIndex{cow.NewTree[string]()},
+		tombstonesByTime: cow.TimeIndex{cow.NewTree[string]()},
+		orphanedIntents:  cow.TimeIndex{cow.NewTree[string]()},
 	}
 }
 
 // freeze ends the modification of s and returns s, which can then be shared with readers.
 func (s *State) freeze() *State {
-	s.nodes.freeze()
-	s.balancers.freeze()
-	s.intents.freeze()
-	s.tombstones.freeze()
+	s.nodes.Freeze()
+	s.balancers.Freeze()
+	s.intents.Freeze()
+	s.tombstones.Freeze()
 	s.departures.freeze()
-	s.barred.freeze()
-	s.hosts.freeze()
-	s.byNumber.freeze()
-	s.byAddress.freeze()
-	s.byOrigin.freeze()
-	s.members.freeze()
-	s.tallies.freeze()
-	s.removed.freeze()
-	s.lingering.freeze()
-	s.tombstonesByTime.freeze()
-	s.orphanedIntents.freeze()
+	s.barred.Freeze()
+	s.hosts.Freeze()
+	s.byNumber.Freeze()
+	s.byAddress.Freeze()
+	s.byOrigin.Freeze()
+	s.members.Freeze()
+	s.tallies.Freeze()
+	s.removed.Freeze()
+	s.lingering.Freeze()
+	s.tombstonesByTime.Freeze()
+	s.orphanedIntents.Freeze()
 	s.dedupe.freeze()
 	return s
 }
@@ -169,14 +171,14 @@ func (s *State) freeze() *State {
 // Node returns the node with the given route, or nil. A removed node is still returned, with a
 // non-zero Removed field, until Settings.RemoveDelay has elapsed.
 func (s *State) Node(r JVMRoute) *Node {
-	n, _ := s.nodes.get(string(r))
+	n, _ := s.nodes.Get(string(r))
 	return n.value
 }
 
 // Nodes returns all nodes, including removed ones, in order of registration.
 func (s *State) Nodes() []*Node {
-	out := make([]*Node, 0, s.nodes.size)
-	for r := range s.byNumber.all() {
+	out := make([]*Node, 0, s.nodes.Size)
+	for r := range s.byNumber.All() {
 		out = append(out, s.Node(r))
 	}
 	return out
@@ -184,14 +186,14 @@ func (s *State) Nodes() []*Node {
 
 // Balancer returns a balancer by name, or nil.
 func (s *State) Balancer(name string) *Balancer {
-	b, _ := s.balancers.get(name)
+	b, _ := s.balancers.Get(name)
 	return b.value
 }
 
 // Balancers returns all balancers in order of creation.
 func (s *State) Balancers() []*Balancer {
-	out := make([]*Balancer, 0, s.balancers.size)
-	for b := range s.balancers.all() {
+	out := make([]*Balancer, 0, s.balancers.Size)
+	for b := range s.balancers.All() {
 		out = append(out, b.value)
 	}
 	slices.SortFunc(out, func(a, b *Balancer) int { return cmp.Compare(a.Number, b.Number) })
@@ -212,13 +214,13 @@ func (s *State) ClusterID() string { return s.cluster.value.ID }
 
 // Barred reports whether a replica has been removed permanently.
 func (s *State) Barred(replicaID string) bool {
-	_, ok := s.barred.get(replicaID)
+	_, ok := s.barred.Get(replicaID)
 	return ok
 }
 
 // BarredReplicas returns the IDs of the replicas that have been removed permanently.
 func (s *State) BarredReplicas() (ids []string) {
-	for r := range s.barred.all() {
+	for r := range s.barred.All() {
 		ids = append(ids, *r.value)
 	}
 	return ids
@@ -227,7 +229,7 @@ func (s *State) BarredReplicas() (ids []string) {
 // Remembered returns the domain of a worker that was removed within the last five minutes of leader
 // time.
 func (s *State) Remembered(r JVMRoute) (domain string, ok bool) {
-	m, ok := s.tombstones.get(string(r))
+	m, ok := s.tombstones.Get(string(r))
 	if !ok {
 		return "", false
 	}
@@ -236,7 +238,7 @@ func (s *State) Remembered(r JVMRoute) (domain string, ok bool) {
 
 // Intents returns the intents of all workers, registered or not, sorted by route.
 func (s *State) Intents() (list []*Intent) {
-	for i := range s.intents.all() {
+	for i := range s.intents.All() {
 		list = append(list, i.value)
 	}
 	return list
@@ -244,7 +246,7 @@ func (s *State) Intents() (list []*Intent) {
 
 // Intent returns the Intent of a worker, registered or not, or nil if it has none.
 func (s *State) Intent(r JVMRoute) *Intent {
-	i, _ := s.intents.get(string(r))
+	i, _ := s.intents.Get(string(r))
 	return i.value
 }
 

@@ -3,6 +3,9 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
+	"github.com/quorate/quorate/fsm/internal/cow"
 )
 
 // Records are written only by the functions in this file, which keep the hash and the indexes
@@ -16,7 +19,7 @@ func (s *State) putCluster(c cluster) {
 
 func (s *State) putTime(ms int64) {
 	s.sum = s.sum.sub(s.time.sum)
-	s.time = record[int64]{&ms, s.digest(kindTime, "", func(w *writer) { w.int(ms) })}
+	s.time = record[int64]{&ms, s.digest(kindTime, "", func(w *canonical.Writer) { w.Int(ms) })}
 	s.sum = s.sum.add(s.time.sum)
 }
 
@@ -34,16 +37,16 @@ func (s *State) putSettings(v Settings) {
 }
 
 // putRecord stores r under key and replaces the previous record's digest in the state hash.
-func putRecord[T any](s *State, t *tree[record[T]], key string, r record[T]) {
-	old, _ := t.get(key)
-	t.put(key, r)
+func putRecord[T any](s *State, t *cow.Tree[record[T]], key string, r record[T]) {
+	old, _ := t.Get(key)
+	t.Put(key, r)
 	s.sum = s.sum.sub(old.sum).add(r.sum)
 }
 
-func dropRecord[T any](s *State, t *tree[record[T]], key string) {
-	old, had := t.get(key)
+func dropRecord[T any](s *State, t *cow.Tree[record[T]], key string) {
+	old, had := t.Get(key)
 	if had {
-		t.del(key)
+		t.Del(key)
 		s.sum = s.sum.sub(old.sum)
 	}
 }
@@ -58,9 +61,9 @@ func (s *State) putNode(n *Node) {
 }
 
 // nodeEncoder returns a function that encodes n in the state's schema version.
-func (s *State) nodeEncoder(n *Node) func(*writer) {
+func (s *State) nodeEncoder(n *Node) func(*canonical.Writer) {
 	version := s.Schema()
-	return func(w *writer) { n.write(w, version) }
+	return func(w *canonical.Writer) { n.write(w, version) }
 }
 
 func (s *State) dropNode(n *Node) {
@@ -74,10 +77,10 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 	isAddedOrDeleted := was == nil || is == nil
 	if isAddedOrDeleted || was.Number != is.Number {
 		if was != nil {
-			s.byNumber.del(numberKey(was.Number))
+			s.byNumber.Del(numberKey(was.Number))
 		}
 		if is != nil {
-			s.byNumber.put(numberKey(is.Number), r)
+			s.byNumber.Put(numberKey(is.Number), r)
 		}
 	}
 	if isAddedOrDeleted || was.Source != is.Source || was.Config.Host != is.Config.Host {
@@ -86,15 +89,15 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 	if !isAddedOrDeleted && was.Config == is.Config && was.Removed == is.Removed {
 		// Only the load factor or the contexts changed, so only the index of lingering contexts can
 		// be affected.
-		s.lingering.move(string(r), was.lingersUntil(), is.lingersUntil())
+		s.lingering.Move(string(r), was.lingersUntil(), is.lingersUntil())
 		return
 	}
 	if a, b := was.liveAddress(), is.liveAddress(); a != b {
-		if owner, _ := s.byAddress.get(a); owner == r {
-			s.byAddress.del(a)
+		if owner, _ := s.byAddress.Get(a); owner == r {
+			s.byAddress.Del(a)
 		}
 		if b != "" {
-			s.byAddress.put(b, r)
+			s.byAddress.Put(b, r)
 		}
 	}
 	if isAddedOrDeleted || was.Config.Balancer != is.Config.Balancer {
@@ -103,25 +106,25 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 	}
 	s.countSettings(was, -1)
 	s.countSettings(is, +1)
-	s.removed.move(string(r), was.removedAt(), is.removedAt())
-	s.lingering.move(string(r), was.lingersUntil(), is.lingersUntil())
+	s.removed.Move(string(r), was.removedAt(), is.removedAt())
+	s.lingering.Move(string(r), was.lingersUntil(), is.lingersUntil())
 }
 
 func (s *State) countMember(n *Node, d int) {
 	if n == nil {
 		return
 	}
-	count, _ := s.members.get(n.Config.Balancer)
+	count, _ := s.members.Get(n.Config.Balancer)
 	if count += d; count == 0 {
-		s.members.del(n.Config.Balancer)
+		s.members.Del(n.Config.Balancer)
 		return
 	}
-	s.members.put(n.Config.Balancer, count)
+	s.members.Put(n.Config.Balancer, count)
 }
 
 // The functions below compute a node's index keys. The methods accept a nil node.
 
-func numberKey(n int64) string { return timeKey(n, "") }
+func numberKey(n int64) string { return cow.TimeKey(n, "") }
 
 func (n *Node) liveAddress() string {
 	switch {
@@ -167,15 +170,15 @@ func (s *State) dropBalancer(name string) { dropRecord(s, &s.balancers, name) }
 func (s *State) putIntent(i *Intent) {
 	key := string(i.Route)
 	if old := s.Intent(i.Route); old != nil {
-		s.orphanedIntents.move(key, old.Left, i.Left)
+		s.orphanedIntents.Move(key, old.Left, i.Left)
 	} else {
-		s.orphanedIntents.move(key, 0, i.Left)
+		s.orphanedIntents.Move(key, 0, i.Left)
 	}
 	putRecord(s, &s.intents, key, record[Intent]{i, s.digest(kindIntent, key, i.write)})
 }
 
 func (s *State) dropIntent(i *Intent) {
-	s.orphanedIntents.move(string(i.Route), i.Left, 0)
+	s.orphanedIntents.Move(string(i.Route), i.Left, 0)
 	dropRecord(s, &s.intents, string(i.Route))
 }
 
@@ -218,8 +221,8 @@ func (s *State) replaceRoll(r *Roll, keep bool) {
 
 // replaceRecord returns a copy of a sorted list, and updates the hash of s. If had is set, the copy lacks the
 // record at the given position. If has is set, it has r there.
-func replaceRecord[R any](s *State, list []*R, at int, had bool, kind byte, key string, write func(*R, *writer), r *R, has bool) []*R {
-	digest := func(r *R) hashSum { return s.digest(kind, key, func(w *writer) { write(r, w) }) }
+func replaceRecord[R any](s *State, list []*R, at int, had bool, kind byte, key string, write func(*R, *canonical.Writer), r *R, has bool) []*R {
+	digest := func(r *R) hashSum { return s.digest(kind, key, func(w *canonical.Writer) { write(r, w) }) }
 	if list = slices.Clone(list); had {
 		s.sum = s.sum.sub(digest(list[at]))
 		list = slices.Delete(list, at, at+1)
@@ -253,15 +256,15 @@ func (s *State) putDepartures(r JVMRoute, list departureList) {
 	oldSize, oldLatest := old.size(), old.latest()
 	size, latest := list.size(), list.latest()
 	all.bytes += size - oldSize
-	all.byTime.move(key, oldLatest, latest)
+	all.byTime.Move(key, oldLatest, latest)
 	if len(old) > 0 {
-		all.bySize.del(sizeKey(r, oldSize, oldLatest))
+		all.bySize.Del(sizeKey(r, oldSize, oldLatest))
 	}
 	if len(list) == 0 {
 		dropRecord(s, &all.byWorker, key)
 		return
 	}
-	all.bySize.put(sizeKey(r, size, latest), r)
+	all.bySize.Put(sizeKey(r, size, latest), r)
 	next := record[departureList]{value: &list}
 	if s.Schema() >= departuresSchema {
 		next.sum = s.digest(kindDepartures, key, list.write)
@@ -272,19 +275,19 @@ func (s *State) putDepartures(r JVMRoute, list departureList) {
 func (s *State) putTombstone(m *domainTombstone) {
 	key := string(m.Route)
 	s.dropTombstone(m.Route)
-	s.tombstonesByTime.put(timeKey(m.Since, key), key)
+	s.tombstonesByTime.Put(cow.TimeKey(m.Since, key), key)
 	putRecord(s, &s.tombstones, key, record[domainTombstone]{m, s.digest(kindTombstone, key, m.write)})
 }
 
 func (s *State) dropTombstone(r JVMRoute) {
-	if old, had := s.tombstones.get(string(r)); had {
-		s.tombstonesByTime.del(timeKey(old.value.Since, string(r)))
+	if old, had := s.tombstones.Get(string(r)); had {
+		s.tombstonesByTime.Del(cow.TimeKey(old.value.Since, string(r)))
 		dropRecord(s, &s.tombstones, string(r))
 	}
 }
 
 func (s *State) putBarred(id string) {
-	putRecord(s, &s.barred, id, record[string]{&id, s.digest(kindBarred, id, func(w *writer) { w.str(id) })})
+	putRecord(s, &s.barred, id, record[string]{&id, s.digest(kindBarred, id, func(w *canonical.Writer) { w.Str(id) })})
 }
 
 // putHost adds a host name, unless it is already remembered.
@@ -293,7 +296,7 @@ func (s *State) putHost(name string) {
 		return
 	}
 	name = strings.Clone(name) // the name must not keep its whole message in memory
-	putRecord(s, &s.hosts, name, record[string]{&name, s.digest(kindHost, name, func(w *writer) { w.str(name) })})
+	putRecord(s, &s.hosts, name, record[string]{&name, s.digest(kindHost, name, func(w *canonical.Writer) { w.Str(name) })})
 	s.hostBytes += len(name)
 	s.lastHost = &hostAddition{name, s.lastHost}
 }

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // A Token grants access to the admin API. It is immutable, and requires schema version 5.
@@ -89,5 +91,5 @@ var tokenFields = fieldTable[Token]{
 	}),
 }
 
-func (t *Token) write(w *writer) { tokenFields.write(w, t) }
-func (t *Token) read(r *reader)  { tokenFields.read(r, t) }
+func (t *Token) write(w *canonical.Writer) { tokenFields.write(w, t) }
+func (t *Token) read(r *canonical.Reader)  { tokenFields.read(r, t) }

@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"strconv"
+
+	"github.com/quorate/quorate/fsm/internal/canonical"
 )
 
 // A Zone is an element of shared.zones: a data center or an availability zone. It requires schema
@@ -90,7 +92,7 @@ func (s *State) PlacementOf(r JVMRoute) Placement {
 	if n := s.Node(r); n != nil {
 		return n.Placement()
 	}
-	if m, ok := s.tombstones.get(string(r)); ok {
+	if m, ok := s.tombstones.Get(string(r)); ok {
 		return m.value.Placement
 	}
 	if i := s.Intent(r); i != nil {
@@ -108,18 +110,18 @@ func (s *State) placementToRemember(n *Node) Placement {
 	return n.Placement()
 }
 
-func (p *Placement) write(w *writer) {
-	w.array(3)
-	w.str(p.Zone)
-	w.str(p.Host)
-	w.str(p.Source)
+func (p *Placement) write(w *canonical.Writer) {
+	w.Array(3)
+	w.Str(p.Zone)
+	w.Str(p.Host)
+	w.Str(p.Source)
 }
 
-func (p *Placement) read(r *reader) {
-	r.array(3)
-	p.Zone = r.str()
-	p.Host = r.str()
-	p.Source = r.str()
+func (p *Placement) read(r *canonical.Reader) {
+	r.Array(3)
+	p.Zone = r.Str()
+	p.Host = r.Str()
+	p.Source = r.Str()
 }
 
 func (p Placement) withPseudonyms(n Names) Placement {
