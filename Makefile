@@ -117,10 +117,12 @@ endif
 mutate:         ## Plant COUNT (20) random bugs in PACKAGES, and list those that the tests miss; SEED, FILES, KINDS and SINCE select others
 	go run ./test/mutate -count $(or $(COUNT),20) -seed $(or $(SEED),1) -files '$(FILES)' -kinds '$(KINDS)' -since '$(SINCE)' $(PACKAGES)
 
-lint:           ## Run gofmt, go vet, staticcheck and actionlint
+# The analyzer stringsbuilder is off, because it also rewrites loops that join a few words.
+lint:           ## Run gofmt, go vet, go fix, staticcheck and actionlint
 	@files=$$(gofmt -l $(filter-out bin/ dist/,$(wildcard */))) || exit; test -z "$$files" || { echo "gofmt would change:"; echo "$$files"; exit 1; }
 	go vet -tags e2e,check,soak,pages,profile ./...
 	go vet -tags planted ./internal/planted
+	go fix -diff -stringsbuilder=false -tags e2e,check,soak,pages,profile ./...
 	go run $(STATICCHECK) -tags e2e,check,soak,pages,profile ./...
 	go run $(ACTIONLINT)
 	$(RECORD)

@@ -127,7 +127,7 @@ func FuzzManagerQuery(f *testing.F) {
 	f.Add("nonce=1&Cmd=STOP-APP&Range=CONTEXT&JVMRoute=w1&Alias=a,b&Context=%2Fshop", "/a+b c")
 	f.Add("a=1&&b", "\r\n<>&=%")
 	f.Add("Refresh=%zz", "")
-	m := &manager{Manager: Manager{CheckNonce: true}, nonce: "N"}
+	m := &manager{CheckNonce: true, nonce: "N"}
 	f.Fuzz(func(t *testing.T, raw, value string) {
 		if q, err := parseQuery(raw); err == nil {
 			for name := range q {

@@ -95,7 +95,7 @@ func TestRolloutRequestStartsFromThePlanOfItsApplication(t *testing.T) {
 	f.editSettings(t, func(s *fsm.Settings) {
 		s.Applications = []fsm.Application{{Context: "/shop", Rollout: fsm.RolloutPlan{Steps: []int{10, 100}, Interval: 7000, MinRequests: 3}}}
 	})
-	q := api.RolloutRequest{Context: "/shop", Alias: "localhost", To: "green", RolloutPlan: api.RolloutPlan{MinRequests: new(9)}}
+	q := api.RolloutRequest{Context: "/shop", Alias: "localhost", To: "green", MinRequests: new(9)}
 	got, err := requestedRollout(&q, f.state())
 	if err != nil {
 		t.Fatal(err)

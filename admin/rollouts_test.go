@@ -92,7 +92,7 @@ func TestDrainRoleCanOnlyPauseAndRollBack(t *testing.T) {
 }
 
 func TestRolloutIsDescribedInPhrases(t *testing.T) {
-	r := api.Rollout{State: "paused", Percent: 25, Target: "green", Step: 2, RolloutPlan: api.RolloutPlan{Steps: []int{5, 25, 50, 100}}}
+	r := api.Rollout{State: "paused", Percent: 25, Target: "green", Step: 2, Steps: []int{5, 25, 50, 100}}
 	wantEqual(t, "progress", r.Progress(), "paused at 25% to green (step 2 of 4)")
 	r.State = "rolled_back"
 	wantEqual(t, "progress", r.Progress(), "rolled back from green")
@@ -103,7 +103,7 @@ func TestRolloutIsDescribedInPhrases(t *testing.T) {
 func TestRolloutPhrasesMentionWhatIsUnusual(t *testing.T) {
 	v := api.RolloutVersion{Requests: 100, ClientErrors: 4, Slow: 5, Hung: 2, Diverted: 1}
 	wantEqual(t, "figures", v.String(), "0 of 100 requests failed (0.0%), 4 got 4xx, 3 slow, 2 hung, 1 more went to the old version")
-	r := api.Rollout{State: "running", Target: "green", SkipJudgement: true, RolloutPlan: api.RolloutPlan{Steps: []int{100}}}
+	r := api.Rollout{State: "running", Target: "green", SkipJudgement: true, Steps: []int{100}}
 	wantEqual(t, "progress", r.Progress(), "running at 0% to green (step 0 of 1) without judgement")
 }
 

@@ -11,7 +11,7 @@ import (
 func newRollAPI(t *testing.T, change func(*Config)) *testAPI {
 	return newTestAPI(t, func(c *Config) {
 		c.Roll = func(r *fsm.Roll) api.Roll {
-			return api.Roll{RollPlan: api.RollPlan{Script: r.Script}, Failure: r.Failure + r.String()}
+			return api.Roll{Script: r.Script, Failure: r.Failure + r.String()}
 		}
 		if change != nil {
 			change(c)
@@ -27,7 +27,7 @@ func TestRollIsStartedUpdatedAndEnded(t *testing.T) {
 	a.call("POST /api/v1/rolls/start", `{"context": "/shop", "run": 8}`).wantError(409, "")
 	a.call("POST /api/v1/rolls/update", `{`+rollKey+`, "failure": "stopped: ", "workers": [{"route": "a", "port": 1, "stage": "updated"}]}`).wantStatus(200)
 	list := decodeReply[api.Rolls](a.call("GET /api/v1/rolls", ""), 200)
-	wantEqual(t, "the list", list, api.Rolls{Recorded: true, Rolls: []api.Roll{{RollPlan: api.RollPlan{Script: "ab"}, Failure: "stopped: 1 of 2 workers updated"}}})
+	wantEqual(t, "the list", list, api.Rolls{Recorded: true, Rolls: []api.Roll{{Script: "ab", Failure: "stopped: 1 of 2 workers updated"}}})
 	a.call("POST /api/v1/rolls/end", `{`+rollKey+`}`).wantStatus(200)
 	wantBody(a.call("GET /api/v1/rolls", ""), api.Rolls{Recorded: true, Rolls: []api.Roll{}})
 }
@@ -46,8 +46,8 @@ func TestDrainRoleCanRecordARoll(t *testing.T) {
 }
 
 func TestRollIsDescribedInAPhrase(t *testing.T) {
-	r := api.Roll{Workers: []api.RollWorker{{Route: "a", Stage: api.RollUpdated}, {Route: "b", Stage: api.RollDraining}, {Route: "c", Stage: api.RollPending}}}
-	r.Doubt = "it is slow"
+	r := api.Roll{Workers: []api.RollWorker{{Route: "a", Stage: api.RollUpdated}, {Route: "b", Stage: api.RollDraining}, {Route: "c", Stage: api.RollPending}},
+		Doubt: "it is slow"}
 	wantEqual(t, "in doubt", r.Progress(), "1 of 3 workers updated; b draining; it is slow")
 	r.Failure = "it fails"
 	wantEqual(t, "stopped", r.Progress(), "1 of 3 workers updated; b taken out of service; stopped: it fails")

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -24,9 +25,7 @@ const companySites = `shared:
 func loadCompany(t *testing.T, changes map[string]string) (c *Config, errText string) {
 	t.Helper()
 	files := map[string]string{"shared.yaml": companySites, "teams/shop.yaml": "", "teams/blog.yaml": "", "teams/home.yaml": "", "teams/billing.yaml": ""}
-	for name, text := range changes {
-		files[name] = text
-	}
+	maps.Copy(files, changes)
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "teams"), 0o700); err != nil {
 		t.Fatal(err)

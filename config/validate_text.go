@@ -265,7 +265,7 @@ func isHost(s string) bool {
 // isRuleHost is like isHost, but also accepts bracketed IPv6 addresses, "*.DOMAIN" and
 // internationalized names.
 func isRuleHost(s string) bool {
-	if bare := strings.TrimPrefix(s, "["); bare != s {
+	if bare, ok := strings.CutPrefix(s, "["); ok {
 		a, err := netip.ParseAddr(strings.TrimSuffix(bare, "]"))
 		return err == nil && a.Is6() && strings.HasSuffix(bare, "]")
 	}

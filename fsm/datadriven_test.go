@@ -87,7 +87,7 @@ func parseCommand(line string) (Command, error) {
 	}
 	var words []string
 	options := map[string]string{}
-	for _, w := range strings.Fields(line) {
+	for w := range strings.FieldsSeq(line) {
 		if k, v, ok := strings.Cut(w, "="); ok {
 			options[k] = v
 		} else {

@@ -391,7 +391,7 @@ func shopScope(alias string) scope {
 
 // loseCommand returns the command that records that a domain's version of an application has been replaced.
 func loseCommand(app scope, domain string) Command {
-	return Command{Op: opLostDomain, payload: &lostDomain{scope: app, defeat: defeat{mode: HoldDrain}, domain: domain}}
+	return Command{Op: opLostDomain, payload: &lostDomain{scope: app, mode: HoldDrain, domain: domain}}
 }
 
 func enableCommand(w JVMRoute, p Path, aliases ...string) Command {
@@ -406,7 +406,7 @@ func loserDrain(w JVMRoute, alias string, p Path) Command {
 }
 
 func TestLostDomainIsValidated(t *testing.T) {
-	held := Command{Op: opLostDomain, payload: &lostDomain{scope: shopScope(""), defeat: defeat{mode: HoldAll}, domain: "blue"}}
+	held := Command{Op: opLostDomain, payload: &lostDomain{scope: shopScope(""), mode: HoldAll, domain: "blue"}}
 	for name, c := range map[string]struct {
 		schema  uint16
 		command Command

@@ -100,7 +100,7 @@ func (s *State) findLostDomain(d *lostDomain) (int, bool) {
 
 // lostDomainsAt returns the records for a path and a domain, one for each site and balancer.
 func (s *State) lostDomainsAt(p Path, domain string) []*lostDomain {
-	first, _ := s.findLostDomain(&lostDomain{scope: scope{path: p}, domain: domain})
+	first, _ := s.findLostDomain(&lostDomain{path: p, domain: domain})
 	end := first
 	for end < len(s.lostDomains) && s.lostDomains[end].path == p && s.lostDomains[end].domain == domain {
 		end++

@@ -104,7 +104,7 @@ func TestReplyAbbreviatesFailedNames(t *testing.T) {
 	settings := DefaultSettings()
 	settings.MaxContexts = 1
 	var contexts []Path
-	for _, p := range strings.Split("abcdefghij", "") {
+	for p := range strings.SplitSeq("abcdefghij", "") {
 		contexts = append(contexts, Path("/"+p))
 	}
 	_, r := mustApply(t, s, Entry{Schema: 1, Commands: []Command{

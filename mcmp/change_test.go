@@ -83,7 +83,7 @@ func TestStaticWorkerIsNeitherReplacedNorAskedToRegister(t *testing.T) {
 	if _, ok := r.send(from, removeShop); ok {
 		t.Error("a removal before CONFIG has succeeded")
 	}
-	former := &sender{route: "w1", engine: engine{belief: believe(stateAfter(t, configA).Node("w1"))}}
+	former := &sender{route: "w1", belief: believe(stateAfter(t, configA).Node("w1"))}
 	r.recordCommit(t.Context(), former, commandOf(t, enableShop))
 	r.wantProposed()
 }

@@ -471,7 +471,7 @@ func TestLocalRecordIgnoresWhatCannotChangeIt(t *testing.T) {
 		r, x := newStubReplica(t), senderAfter(t, configA)
 		r.setLocalRecord(c.local, enableShop, fullLoad)
 		if c.isEarly {
-			x.from = &conn{dialog: dialog{info: r.stored}}
+			x.from = &conn{info: r.stored}
 		}
 		applied := false
 		r.cfg.Override = func(fsm.Command) { applied = true }

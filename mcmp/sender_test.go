@@ -210,7 +210,7 @@ func TestFormerHolderIsRecognizedOnlyAtItsOwnAddress(t *testing.T) {
 		if got := former.outlastsConnection(source, r.stored.Node("w1")); got != want {
 			t.Errorf("%s: the belief outlasts its connection: %t", source, got)
 		}
-		x := &sender{route: "w1", source: source, engine: engine{belief: former}}
+		x := &sender{route: "w1", source: source, belief: former}
 		if err := r.checkSender(x, fsm.OpStop, r.stored); (err != nil) != want {
 			t.Errorf("%s: STOP-APP: %v", source, err)
 		}
@@ -243,7 +243,7 @@ func TestSenderIsIdentifiedByATimelyConfig(t *testing.T) {
 		holder       *fsm.Node
 		isLate, want bool
 	}{{a, false, true}, {nil, false, true}, {a, true, false}, {b, false, false}} {
-		x := sender{engine: engine{belief: believe(a), sentConfig: true}, isLate: c.isLate}
+		x := sender{belief: believe(a), sentConfig: true, isLate: c.isLate}
 		if got := x.isIdentifiedAs(c.holder); got != c.want {
 			t.Errorf("case %d: got %t", i, got)
 		}
@@ -266,7 +266,7 @@ func TestRegistrationEndsWithStatusOrAChangeWithoutConfig(t *testing.T) {
 func TestRegisteringWorkerBelievesItsInfo(t *testing.T) {
 	r := newStubReplica(t, configA)
 	r.registrations.setBelief("w1", hostA, belief{conn: 2})
-	from := &conn{number: 1, dialog: dialog{info: stateAfter(t, configA, enableShop), infoStale: true}}
+	from := &conn{number: 1, info: stateAfter(t, configA, enableShop), infoStale: true}
 	for message, want := range map[string]bool{configA: true, removeShop: true, fullLoad: false} {
 		x := r.senderOf(commandOf(t, message), &request{worker: true, workerConn: from})
 		if x.node == nil || (len(x.contexts) == 1) != want || x.unconfirmed != want || x.isLate != (message != fullLoad) {
@@ -279,7 +279,7 @@ func TestOnlyAConfigWithoutInfoResetsTheBelief(t *testing.T) {
 	r := newStubReplica(t, configA, enableShop)
 	for info, want := range map[*fsm.State]bool{nil: true, r.stored: false} {
 		x := senderAfter(t, configA)
-		x.from, x.unconfirmed = &conn{dialog: dialog{info: info}}, true
+		x.from, x.unconfirmed = &conn{info: info}, true
 		r.recordSuccess(x, commandOf(t, configA), r.stored, true)
 		if x.agreesWith(r.stored.Node("w1")) != want || x.unconfirmed == want {
 			t.Errorf("after INFO=%t: %+v", info != nil, x.belief)

@@ -133,5 +133,5 @@ func (r *stubReplica) catchUpOnRead(messages ...string) {
 
 // senderAfter returns a worker at hostA that believes in the result of the messages.
 func senderAfter(t *testing.T, messages ...string) *sender {
-	return &sender{route: "w1", source: hostA, isWorker: true, engine: engine{belief: believe(stateAfter(t, messages...).Node("w1"))}}
+	return &sender{route: "w1", source: hostA, isWorker: true, belief: believe(stateAfter(t, messages...).Node("w1"))}
 }

@@ -192,7 +192,7 @@ func recordKinds(t *testing.T) map[byte]string {
 func (r *ageingReplica) status() string {
 	self := raftnode.Member{Name: "lb1", Self: true, Reachable: true, Report: raftnode.Report{Ready: true, Applications: r.ApplicationErrors()}}
 	text, err := json.Marshal(clusterstatus.Build(&clusterstatus.Input{
-		View:  clusterstatus.View{Now: time.Now(), Table: r.Table(), Members: []raftnode.Member{self}},
+		Now: time.Now(), Table: r.Table(), Members: []raftnode.Member{self},
 		State: r.state, Config: new(config.Config), LatestConfig: new(config.Config),
 		Raft: raftnode.Status{ClusterID: "ours", Leader: "lb1"}, Deployed: clusterstatus.CountDeployed(r.Table().Nodes(), nil),
 	}))

@@ -23,8 +23,8 @@ func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
 	)
 	listed := strings.Fields(setAtCreation + setByConnection + emptiedByReset + writtenBeforeUse)
 	typ := reflect.TypeFor[exchange]()
-	for i := range typ.NumField() {
-		if name := typ.Field(i).Name; !slices.Contains(listed, name) {
+	for field := range typ.Fields() {
+		if name := field.Name; !slices.Contains(listed, name) {
 			t.Errorf("exchange.%s survives reset: move it to requestState, or list it in this test", name)
 		}
 	}
@@ -83,8 +83,8 @@ func setNonZero(v reflect.Value) {
 	case v.Kind() == reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			setNonZero(v.Field(i))
+		for _, field := range v.Fields() {
+			setNonZero(field)
 		}
 	}
 }

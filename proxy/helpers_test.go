@@ -56,7 +56,7 @@ func startProxyWithLinger(t testing.TB, linger time.Duration, change func(*Confi
 	c := Config{
 		Name:      "lb1",
 		Listeners: []Listener{{Listener: l}},
-		Tuning:    Tuning{Timeouts: Timeouts{Header: patience, Body: patience, Write: patience, Idle: patience}},
+		Timeouts:  Timeouts{Header: patience, Body: patience, Write: patience, Idle: patience},
 		Upstream: Upstream{
 			Retry:        Retry{Budget: 0.2, WithQuery: true},
 			PreserveHost: true,

@@ -156,7 +156,7 @@ func loadBootSnapshot(s *logstore.Store) (bootState, error) {
 		return bootState{}, fmt.Errorf("list snapshots: %w", err)
 	}
 	first, last := s.Range()
-	begin := bootState{Applied: Applied{At: time.Now(), State: fsm.New()}}
+	begin := bootState{At: time.Now(), State: fsm.New()}
 	var damage error
 	for _, meta := range list {
 		a, err := openSnapshot(s.Snapshots, meta.ID)

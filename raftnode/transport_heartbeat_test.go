@@ -39,7 +39,7 @@ func TestOnlyIdleHeartbeatsTakeFastPath(t *testing.T) {
 		}
 	}()
 	for term, by := range map[uint64]uint64{6: mainLoop, 7: beside, 8: mainLoop} {
-		beat := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte("lb1")}, Term: term}
+		beat := raft.AppendEntriesRequest{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte("lb1"), Term: term}
 		var got raft.AppendEntriesResponse
 		if err := leader.AppendEntries("lb2", inner.LocalAddr(), &beat, &got); err != nil || got.LastLog != by {
 			t.Errorf("term %d: answered by %d, want %d; %v", term, got.LastLog, by, err)

@@ -51,7 +51,7 @@ func TestFailuresAreAttributedToTheirSite(t *testing.T) {
 }
 
 func TestOnlySiteAtAPathHasAllOfItsTraffic(t *testing.T) {
-	rate := api.RecentRate{Rate: api.Rate{Requests: 5}}
+	rate := api.RecentRate{Requests: 5}
 	recent := api.RecentTraffic{Applications: map[string]api.RecentRate{"/": rate}, Sites: map[string]api.RecentRate{}}
 	list := api.Workers{Workers: []api.Worker{siteWorker("w1", "a.example")}}
 	wantEqual(t, "traffic", applicationsOn(groupIntoFleets(list.Workers), &list, recent, nil)[0].Recent, rate)
@@ -94,7 +94,7 @@ func TestReasonHasTheErrorRateThatIsShownBesideIt(t *testing.T) {
 		"only primary requests":   {primary: true, errors: 9, want: "76%"},
 		"requests that still run": {cause: outcome.NoResponse, errors: 1, want: "76%"},
 	} {
-		a := application{failing: &verdict{FailingApplication: api.FailingApplication{Requests: 100, Errors: 76, Cause: c.cause, Primary: c.primary}}}
+		a := application{failing: &verdict{Requests: 100, Errors: 76, Cause: c.cause, Primary: c.primary}}
 		a.Recent.Requests, a.Recent.Errors = 100, c.errors
 		wantEqual(t, name, a.describeRequests()[0], c.want+" of the application's requests fail")
 	}

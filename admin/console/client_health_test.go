@@ -188,7 +188,7 @@ func TestHeadlineAddsOnlyProblemsThatItDoesNotShowYet(t *testing.T) {
 		{"bad", api.Problem{Code: "clients_refused"}, "Problem. Rest."},
 		{"bad", api.Problem{Code: "application_failing", Context: "/shop", Cause: "vanished"}, "Problem. Rest."},
 	} {
-		h := clientHealth{health: health{Colour: c.colour, Rest: "Rest."}, Total: 1}
+		h := clientHealth{Colour: c.colour, Rest: "Rest.", Total: 1}
 		c.problem.Summary = "Problem"
 		h.addProblems([]api.Problem{c.problem})
 		wantEqual(t, c.colour+" "+c.problem.Code, h.Rest, c.want)

@@ -199,7 +199,7 @@ func wantEqual[T any](t *testing.T, what string, got, want T) {
 // requestFor returns an administrator's request to a console whose status and workers never change.
 func requestFor(target string, s api.Status, list api.Workers) *request {
 	r := httptest.NewRequest(http.MethodGet, target, nil)
-	return &request{Request: r, Role: "admin", At: r.URL.Query().Get("at"), Console: &Console{Config: Config{
+	return &request{Request: r, Role: "admin", At: r.URL.Query().Get("at"), Console: &Console{
 		HeadlineParts:   func(*api.Status) (string, string) { return "Healthy", "" },
 		Registering:     func() Registering { return Registering{} },
 		Status:          func() api.Status { return s },
@@ -209,8 +209,7 @@ func requestFor(target string, s api.Status, list api.Workers) *request {
 		Counters:        noCounters,
 		Requests:        noRequests,
 		UnservedWithout: nothingUnserved,
-		Traffic:         func(context.Context) api.TrafficHistory { return api.TrafficHistory{} },
-	}}}
+		Traffic:         func(context.Context) api.TrafficHistory { return api.TrafficHistory{} }}}
 }
 
 // mustLoad returns the data of a page.

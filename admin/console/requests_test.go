@@ -72,7 +72,7 @@ func TestSourceOfFailuresRequiresTheDrainRoleAndAWorkersFault(t *testing.T) {
 		q.Requests = func(context.Context, url.Values) (requestlog.Result, error) {
 			return requestlog.Result{Requests: slices.Repeat([]requestlog.Request{failure}, errorrate.MinFailures)}, c.err
 		}
-		source := q.findFailureSource(&verdict{FailingApplication: api.FailingApplication{Context: "/shop", Cause: c.cause}})
+		source := q.findFailureSource(&verdict{Context: "/shop", Cause: c.cause})
 		wantEqual(t, name, source != nil && strings.Contains(source.Finding, "/shop/poll"), c.want)
 	}
 }

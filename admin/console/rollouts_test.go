@@ -14,7 +14,7 @@ import (
 func TestRolloutsPageShowsTheActualShareTheDoubtAndTheRolls(t *testing.T) {
 	status := sampleStatus()
 	status.Rollouts = []api.Rollout{{Context: "/shop", Target: "green", State: "running", Percent: 25, ActualPercent: new(100), Doubt: "it is <slow>"}}
-	status.Rolls = []api.Roll{{RollPlan: api.RollPlan{RollKey: api.RollKey{Context: "/", Alias: "git.example"}}, Failure: "it fails",
+	status.Rolls = []api.Roll{{Context: "/", Alias: "git.example", Failure: "it fails",
 		Workers: []api.RollWorker{{Route: "git-1", Stage: api.RollUpdating}}}}
 	url := startConsole(t, func(c *Config) { c.Status = func() api.Status { return status } }).URL
 	assertPageContains(t, url+"/rollouts", "100% of new sessions", "instead of 25%", "quorate rollout rollback /shop", "it is &lt;slow&gt;",

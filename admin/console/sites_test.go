@@ -22,7 +22,7 @@ func siteWorker(route, host string) api.Worker {
 func startSites(t *testing.T, workers ...api.Worker) string {
 	status := sampleStatus()
 	status.Rollouts = []api.Rollout{{Context: "/", Alias: "vip.blog.example", Application: "vip.blog.example/", Target: "green",
-		State: "running", Percent: 25, Step: 1, RolloutPlan: api.RolloutPlan{Steps: []int{25, 100}}, Old: api.RolloutVersion{Workers: []string{"vip-1"}}}}
+		State: "running", Percent: 25, Step: 1, Steps: []int{25, 100}, Old: api.RolloutVersion{Workers: []string{"vip-1"}}}}
 	return startConsole(t, func(c *Config) {
 		c.Status = func() api.Status { return status }
 		c.Workers = func() api.Workers { return api.Workers{Workers: workers} }

@@ -80,8 +80,8 @@ func TestMarginUsesOrderStatistics(t *testing.T) {
 }
 
 func TestOneBadRoundDoesNotExcuseTheOthers(t *testing.T) {
-	v := verdict{got: estimateOf([]float64{1.5, 1.5, 3})}
-	v.limit = 1
+	v := verdict{got: estimateOf([]float64{1.5, 1.5, 3}),
+		limit: 1}
 	if !v.missed() {
 		t.Error("the limit is met, although every round exceeds it")
 	}

@@ -54,7 +54,7 @@ func TestEveryDirectiveIsReported(t *testing.T) {
 	}
 	n := 0
 	var table strings.Builder // lists each directive with the Kind values of its report entries
-	for _, name := range strings.Fields(string(text)) {
+	for name := range strings.FieldsSeq(string(text)) {
 		n++
 		if len(kinds[strings.ToLower(name)]) == 0 {
 			t.Errorf("%s is in no report", name)

@@ -206,7 +206,7 @@ func TestDefaultValues(t *testing.T) {
 	url := "http://" + page.Host + page.Path
 	awaitTraffic := func(t *testing.T) { e2ekit.WaitFor(t, e2ekit.Timeout, "a response", func() error { return get(url) }) }
 	// A replica can apply the registration later than the one that responds first.
-	for _, ip := range strings.Fields(run(t, "kubectl get pods -o jsonpath={.items[*].status.podIP}")) {
+	for ip := range strings.FieldsSeq(run(t, "kubectl get pods -o jsonpath={.items[*].status.podIP}")) {
 		e2ekit.WaitFor(t, e2ekit.Timeout, "a response from "+ip, func() error { return get("http://" + ip + ":8080/shop/plain") })
 	}
 	awaitTraffic(t)

@@ -80,7 +80,7 @@ func TestSelectRefusesOnlyDifferentWorkersUnderDifferentHosts(t *testing.T) {
 		{"rest=*.example eu=*.eu.example", "*.example/", "rest"},
 	} {
 		var all []Deployment
-		for _, field := range strings.Fields(c.deployments) {
+		for field := range strings.FieldsSeq(c.deployments) {
 			worker, aliases, _ := strings.Cut(field, "=")
 			all = append(all, Deployment{Worker: fsm.JVMRoute(worker), Aliases: strings.Split(aliases, ",")})
 		}

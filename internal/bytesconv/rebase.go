@@ -13,8 +13,8 @@ func Rebase[T any](v *T, from, to []byte) { rebase(reflect.ValueOf(v).Elem(), fr
 func rebase(v reflect.Value, from, to []byte) {
 	switch kind := v.Kind(); {
 	case kind == reflect.Struct:
-		for i := range v.NumField() {
-			rebase(v.Field(i), from, to)
+		for _, field := range v.Fields() {
+			rebase(field, from, to)
 		}
 	case kind == reflect.String:
 		s := (*string)(unsafe.Pointer(v.UnsafeAddr()))

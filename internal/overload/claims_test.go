@@ -103,14 +103,14 @@ func TestPeerWithoutAClaimHasTheEqualShareThatItKnows(t *testing.T) {
 func TestClaimCoversTheSlotsThatAreStillInUse(t *testing.T) {
 	r := newReplicas(2, fsm.Concurrency{Total: 20})[0]
 	r.load(0, 8)
-	r.endRound(2, []Peer{peerWith("1", "", Claim{Demand: Demand{Sessions: 500}, Slots: 10})})
+	r.endRound(2, []Peer{peerWith("1", "", Claim{Sessions: 500, Slots: 10})})
 	r.wantClaims(t, map[string]Claim{"": {Demand: Demand{Visitors: 8}, Slots: 8}})
 	r.load(0, 0)
 	r.wantClaims(t, map[string]Claim{"": {Demand: Demand{Visitors: 8}, Slots: 2}})
 }
 
 func TestReplicaYieldsAWorkerThatOnlyAPeerUses(t *testing.T) {
-	busy := peerWith("1", "w9", Claim{Demand: Demand{Sessions: 50}, Slots: 5})
+	busy := peerWith("1", "w9", Claim{Sessions: 50, Slots: 5})
 	silent := busy
 	silent.Silent = true
 	for _, c := range []struct {
@@ -119,7 +119,7 @@ func TestReplicaYieldsAWorkerThatOnlyAPeerUses(t *testing.T) {
 	}{
 		{busy, map[string]Claim{"w9": {Slots: 1}}},
 		{silent, nil},
-		{peerWith("1", "", Claim{Demand: Demand{Sessions: 50}, Slots: 5}), nil},
+		{peerWith("1", "", Claim{Sessions: 50, Slots: 5}), nil},
 	} {
 		r := newReplicas(2, fsm.Concurrency{PerWorker: 10})[0]
 		r.endRound(2, []Peer{c.peer})
@@ -131,7 +131,7 @@ func TestOddSlotGoesToTheReplicaWithTheHighestID(t *testing.T) {
 	for peer, want := range map[string]int{"a": 6, "z": 5} {
 		r := newReplicas(2, fsm.Concurrency{Total: 11})[0]
 		r.load(50, 0)
-		r.Share("m", 2, []Peer{peerWith(peer, "", Claim{Demand: Demand{Sessions: 50}, Slots: 5})})
+		r.Share("m", 2, []Peer{peerWith(peer, "", Claim{Sessions: 50, Slots: 5})})
 		r.wantClaims(t, map[string]Claim{"": {Demand: Demand{Sessions: 50}, Slots: want}})
 	}
 }
@@ -141,7 +141,7 @@ func TestWaitingVisitorsCountTowardsEveryWorker(t *testing.T) {
 	r.arrive("s1", "w1")
 	r.arrive("s2", "w2")
 	visitors := r.arriveAll("v v v v v v", "w1")
-	claim := Claim{Demand: Demand{Sessions: 1, Visitors: 4}, Slots: 1}
+	claim := Claim{Sessions: 1, Visitors: 4, Slots: 1}
 	for range 6 { // longer than the demand lasts
 		r.endRound(1, nil)
 		r.wantClaims(t, map[string]Claim{"w1": claim, "w2": claim})

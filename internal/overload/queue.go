@@ -246,7 +246,7 @@ func (q *Queue) limitOf(worker string) *limit {
 	}
 	l := q.workers[worker]
 	if l == nil {
-		l = &limit{size: q.initial, share: share{claim: q.initial}}
+		l = &limit{size: q.initial, claim: q.initial}
 		q.workers[worker] = l
 	}
 	return l

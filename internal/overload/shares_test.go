@@ -26,7 +26,7 @@ func newReplicas(n int, c fsm.Concurrency) (list []*replica) {
 		s := NewApplications(slog.New(slog.DiscardHandler))
 		s.Share("", n, nil)
 		s.Update(settings)
-		list = append(list, &replica{harness: harness{Queue: &s.Of(&settings.Applications[0]).Queue}, Applications: s, id: strconv.Itoa(i)})
+		list = append(list, &replica{Queue: &s.Of(&settings.Applications[0]).Queue, Applications: s, id: strconv.Itoa(i)})
 	}
 	return list
 }
@@ -197,7 +197,7 @@ func TestSessionPassesLongRequests(t *testing.T) {
 
 func TestLongestWaitingSessionGetsTheNextSlot(t *testing.T) {
 	claim := func(long, waited int) Claim {
-		return Claim{Demand: Demand{Sessions: 50}, Backlog: Backlog{Long: long, Waited: waited}}
+		return Claim{Sessions: 50, Long: long, Waited: waited}
 	}
 	for _, c := range []struct {
 		claims []Claim

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -256,9 +257,7 @@ func (e *exporter) send(ctx context.Context, body []byte) result {
 	if err != nil {
 		return result{err: err}
 	}
-	for name, values := range e.Headers {
-		req.Header[name] = values
-	}
+	maps.Copy(req.Header, e.Headers)
 	req.Header.Set("Content-Type", protobufType)
 	if e.Gzip {
 		req.Header.Set("Content-Encoding", "gzip")

@@ -12,7 +12,6 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/check"
-	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/test/e2ekit"
 )
@@ -33,7 +32,7 @@ var commandExceptions = map[fsm.Op]string{
 // operatorActions or Faults, and an exception only if the workload cannot include it.
 func TestWorkloadHasEveryStateMachineCommand(t *testing.T) {
 	c := Config{Workers: 3, Dir: t.TempDir(), Program: e2ekit.RequireBinary(t),
-		About: history.About{Seed: 1, For: time.Minute, Replicas: 3, Features: feature.Every()}}
+		Seed: 1, For: time.Minute, Replicas: 3, Features: feature.Every()}
 	err := withCluster(t.Context(), c, func(l *localRunner, ctx context.Context) error {
 		l.rng = rand.New(rand.NewPCG(l.Seed, 0))
 		for _, a := range operatorActions {

@@ -39,7 +39,7 @@ func (e environment) worker(domain string) string { return e.name + "-" + domain
 
 func (e environment) start(domain string) order {
 	q := api.RolloutRequest{Context: billingApp, Balancer: e.balancer, To: domain, ReuseWorkers: true,
-		RolloutPlan: api.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}}
+		Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}
 	return order{"start " + billingApp + " in " + e.name, api.StartRollout.Request(q)}
 }
 

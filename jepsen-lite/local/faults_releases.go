@@ -166,7 +166,7 @@ func (l *localRunner) releaseTwice(ctx context.Context) (string, error) {
 	return newsApp, l.withNewsSite(ctx, []string{blue1, green1}, func(s newsSite) error {
 		startOrder := func(domain string) order {
 			return order{"start " + newsApp, api.StartRollout.Request(api.RolloutRequest{Context: newsApp, To: domain, SkipJudgement: s.rng.IntN(2) == 0,
-				RolloutPlan: api.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})}
+				Steps: []int{100}, Interval: new(float64), MinRequests: new(int)})}
 		}
 		start := func(domain string) error {
 			return errors.Join(s.insist(ctx, s.rng, startOrder(domain)), s.awaitFirstSteps(ctx))

@@ -38,7 +38,7 @@ func (l *localRunner) rollOutTwoSites(ctx context.Context) (who string, err erro
 	}
 	start := func(p portal) order {
 		return order{"start " + p.String(), api.StartRollout.Request(api.RolloutRequest{Context: p.String(), ToWorkers: []string{p.newWorker},
-			RolloutPlan: api.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})}
+			Steps: []int{100}, Interval: new(float64), MinRequests: new(int)})}
 	}
 	action := func(p portal) api.RolloutActionRequest { return api.RolloutActionRequest{Context: p.String()} }
 	for _, step := range []struct {

@@ -173,7 +173,7 @@ var intentEndpoints = map[string]endpoint.Endpoint[api.WorkerIntentRequest, api.
 
 // intentOrder returns the order to drain, hold or release a worker, or one of its applications.
 func intentOrder(intent, route, app string) order {
-	q := api.WorkerIntentRequest{Route: route, IntentRequest: api.IntentRequest{Context: app, Reason: "jepsen-lite"}}
+	q := api.WorkerIntentRequest{Route: route, Context: app, Reason: "jepsen-lite"}
 	if intent == "drain" && app == "" {
 		q.Idle = 90
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestSiteCutBlocksOnlyLinksBetweenItsSites(t *testing.T) {
 	newLocation := func(n string) *location {
-		w := &worker{Worker: &localcluster.Worker{WorkerConfig: localcluster.WorkerConfig{Name: "w" + n}}}
+		w := &worker{Worker: &localcluster.Worker{Name: "w" + n}}
 		return &location{replica: &localcluster.Replica{Name: "lb" + n}, workers: []*worker{w}, clients: []string{"user" + n}}
 	}
 	faultOn := siteCutFaults(sites.Cut[*location]{Site: newLocation("1"), Others: []*location{newLocation("2")}, Outbound: true})

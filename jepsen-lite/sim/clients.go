@@ -33,7 +33,7 @@ func (sr *simRunner) runClient(i int) {
 		if i%3 == 0 || rng.IntN(20) == 0 {
 			delete(hc.sessions, app)
 		}
-		q := clientRequest{method: "GET", host: feature.Host, target: app + "/", request: request{id: fmt.Sprintf("%s-%d", hc.name, n), session: hc.sessions[app]}}
+		q := clientRequest{method: "GET", host: feature.Host, target: app + "/", id: fmt.Sprintf("%s-%d", hc.name, n), session: hc.sessions[app]}
 		if q.session != "" {
 			q.cookie = "JSESSIONID=" + q.session
 		}

@@ -32,7 +32,7 @@ func (sr *simRunner) visitDeclaredSites() {
 	for sr.workload.Pause(feature.SiteVisitInterval) {
 		v, r := feature.RandomSiteVisit(rng), sr.randomReplica(rng)
 		o := v.Begin(r.Name)
-		session, err := r.forward(clientRequest{method: "GET", host: v.Host, target: v.Path, cookie: v.Cookie, request: request{id: "probe", takes: time.Millisecond}})
+		session, err := r.forward(clientRequest{method: "GET", host: v.Host, target: v.Path, cookie: v.Cookie, id: "probe", takes: time.Millisecond})
 		if err == nil {
 			o.Worker, o.Ended = history.SessionWorker(session), time.Now()
 			sr.record.Add(o)

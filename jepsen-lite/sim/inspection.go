@@ -65,7 +65,7 @@ func (sr *simRunner) probes() []workload.Probe {
 type witness struct{ *Replica }
 
 func (w witness) Request(_ context.Context, p workload.Probe) (string, error) {
-	session, err := w.forward(clientRequest{method: "GET", host: p.Host, target: p.Path, cookie: p.Cookie, request: request{id: "probe", takes: time.Millisecond}})
+	session, err := w.forward(clientRequest{method: "GET", host: p.Host, target: p.Path, cookie: p.Cookie, id: "probe", takes: time.Millisecond})
 	if refused, ok := errors.AsType[refusal](err); ok {
 		return strconv.Itoa(refused.status), nil
 	}

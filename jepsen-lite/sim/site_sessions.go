@@ -70,7 +70,7 @@ func (sr *simRunner) runLocalSession(ctx context.Context, r *Replica, worker, pa
 		HasEnded: func() bool { return only != acrossRestarts && only != r.process.Load() },
 		Send: func(id, session string) (string, error) {
 			answer, err := r.forward(clientRequest{method: "GET", host: feature.HostOf(worker), target: path + "/", cookie: "JSESSIONID=" + session,
-				request: request{id: id, takes: time.Millisecond, session: session}})
+				id: id, takes: time.Millisecond, session: session})
 			return history.SessionWorker(answer), err
 		},
 	}.Run(ctx, sr.record)

@@ -248,7 +248,7 @@ func TestStreamTracksExpectedBodyPackets(t *testing.T) {
 // that code, and lengths are preserved.
 func TestForwardNames(t *testing.T) {
 	var f Forward
-	for _, m := range strings.Fields(`OPTIONS GET HEAD POST PUT DELETE TRACE PROPFIND PROPPATCH MKCOL COPY MOVE LOCK UNLOCK ACL REPORT
+	for m := range strings.FieldsSeq(`OPTIONS GET HEAD POST PUT DELETE TRACE PROPFIND PROPPATCH MKCOL COPY MOVE LOCK UNLOCK ACL REPORT
 		VERSION-CONTROL CHECKIN CHECKOUT UNCHECKOUT SEARCH MKWORKSPACE UPDATE LABEL MERGE BASELINE-CONTROL MKACTIVITY PATCH QUERY get X`) {
 		f.Begin(nil, &Start{Method: m, Path: "/", Old: true})
 		b, err := f.End(MinPacket)

@@ -130,7 +130,7 @@ func TestProbeRequestAndVerdict(t *testing.T) {
 			}
 		})
 	}
-	if _, err := New(t.Context(), Config{Settings: Settings{Probe: "ping"}}); err == nil {
+	if _, err := New(t.Context(), Config{Probe: "ping"}); err == nil {
 		t.Error("the probe ping is accepted")
 	}
 }

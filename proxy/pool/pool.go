@@ -232,8 +232,8 @@ func (p *Pool) GetMatching(want Criteria) *Conn {
 // chooseIdle returns the index of the newest idle connection that meets the criteria, or -1. p.mu
 // must be held.
 func (p *Pool) chooseIdle(want Criteria, now time.Duration) int {
-	for i := len(p.idle) - 1; i >= 0; i-- {
-		if c := p.idle[i]; c.fits(&want) && p.keepAlive.allowsReuse(c, want.Once, now) {
+	for i, c := range slices.Backward(p.idle) {
+		if c.fits(&want) && p.keepAlive.allowsReuse(c, want.Once, now) {
 			return i
 		}
 	}

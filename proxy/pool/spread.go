@@ -122,8 +122,8 @@ func (p *Pool) updateSpread(list []netip.Addr) (unlisted []*Conn) {
 	w.list = slices.Compact(list)
 	w.current %= len(w.list)
 	maps.DeleteFunc(w.skipUntil, func(a netip.Addr, _ time.Duration) bool { return !slices.Contains(w.list, a) })
-	for i := len(p.idle) - 1; i >= 0; i-- {
-		if !slices.Contains(w.list, p.idle[i].remote) {
+	for i, c := range slices.Backward(p.idle) {
+		if !slices.Contains(w.list, c.remote) {
 			unlisted = append(unlisted, p.takeIdle(i))
 		}
 	}

@@ -53,7 +53,7 @@ func (t *Table) ObstaclesOn(s *fsm.State, n *fsm.Node) eligibility.Lookup {
 
 // entryOf returns the entry for a context of the worker's record, or nil.
 func (w *worker) entryOf(vhost int, p fsm.Path) *entry {
-	wanted := entry{candidate: candidate{key: w.node.Number<<keyShift | int64(vhost)}, id: contextID{vhost, p}}
+	wanted := entry{key: w.node.Number<<keyShift | int64(vhost), id: contextID{vhost, p}}
 	i, found := sort.Find(len(w.entries), func(i int) int { return wanted.compare(&w.entries[i]) })
 	if !found {
 		return nil

@@ -82,7 +82,7 @@ func TestRuleMatches(t *testing.T) {
 		c.rule.Action, c.rule.Status = "reject", 410
 		table := tableWithRules(t, c.rule)
 		for want, list := range map[bool]string{true: c.yes, false: c.no} {
-			for _, text := range strings.Split(list, ", ") {
+			for text := range strings.SplitSeq(list, ", ") {
 				if text == "" {
 					continue
 				}

@@ -88,8 +88,8 @@ func (s *session) setID(id string, cookie bool) bool {
 	s.fromAffinity = false
 	s.isOnlyRoute = false
 	s.seen++
-	if dot := strings.IndexByte(id, '.'); dot >= 0 {
-		s.base, s.route = id[:dot], id[dot+1:]
+	if base, route, ok := strings.Cut(id, "."); ok {
+		s.base, s.route = base, route
 	}
 	return true
 }

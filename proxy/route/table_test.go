@@ -2,6 +2,7 @@ package route
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -131,9 +132,7 @@ func TestTrieBehavesLikeMap(t *testing.T) {
 		for range rapid.IntRange(1, 12).Draw(rt, "edits") {
 			e := new(cowToken)
 			want := map[string]int{}
-			for k, v := range now.want {
-				want[k] = v
-			}
+			maps.Copy(want, now.want)
 			for range rapid.IntRange(1, 60).Draw(rt, "steps") {
 				key := strings.Repeat("x", rapid.IntRange(0, 2).Draw(rt, "long")*13) + strconv.Itoa(rapid.IntRange(0, 120).Draw(rt, "key"))
 				if rapid.IntRange(0, 2).Draw(rt, "remove") == 0 {

@@ -27,8 +27,7 @@ func (w *Writer) countExpired(list []*segment, now int64) int {
 		return 0
 	}
 	age, next := int64(0), now
-	for i := len(list) - 1; i >= 0; i-- {
-		s := list[i]
+	for i, s := range slices.Backward(list) {
 		age += min(max(0, next-s.to), w.maxIdleAge())
 		if age > w.cfg.MaxAge.Milliseconds() {
 			return i + 1
@@ -83,7 +82,7 @@ func (r *Reader) findMisdated(c *replicaArchive, at int) (Misdated, error) {
 	for begin > 0 && c.segments[begin].from > s.from {
 		begin--
 	}
-	m := Misdated{Gap: Gap{To: s.base}, By: time.Duration(c.setBackAt(at)) * time.Millisecond, Before: time.UnixMilli(s.from).UTC()}
+	m := Misdated{To: s.base, By: time.Duration(c.setBackAt(at)) * time.Millisecond, Before: time.UnixMilli(s.from).UTC()}
 	for rec, err := range c.readRecords(r.z, c.segments[begin].base, s.base) {
 		date := time.UnixMilli(rec.Entry.Time).UTC()
 		switch {

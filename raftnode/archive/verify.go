@@ -35,7 +35,7 @@ type Verdict struct {
 func (r *Reader) Verify() ([]Verdict, error) {
 	var list []Verdict
 	for _, c := range r.copies {
-		v := verifier{r: r, Verdict: Verdict{Info: describeSegments(c.segments)}}
+		v := verifier{r: r, Info: describeSegments(c.segments)}
 		v.Entries = 0
 		for _, s := range c.segments {
 			if err := v.verifySegment(s); err != nil {

@@ -165,7 +165,7 @@ func (w *Writer) Append(r Record, before, after *fsm.State) {
 
 // Jump queues a state that was restored from a snapshot.
 func (w *Writer) Jump(index, term uint64, state *fsm.State) {
-	w.enqueue(queuedRecord{Record: Record{Index: index, Term: term}, after: state})
+	w.enqueue(queuedRecord{Index: index, Term: term, after: state})
 }
 
 func (w *Writer) enqueue(i queuedRecord) {
@@ -254,7 +254,7 @@ func (w *Writer) drainQueue(spare []queuedRecord) []queuedRecord {
 	w.mu.Unlock()
 	if late.Index != 0 {
 		// Records were dropped. Write the newest state as a snapshot, which ends the gap.
-		batch = append(batch, queuedRecord{Record: Record{Index: late.Index, Term: late.Term}, after: late.after})
+		batch = append(batch, queuedRecord{Index: late.Index, Term: late.Term, after: late.after})
 	}
 	if err := w.writeBatch(batch); err != nil {
 		w.handleWriteError(err, batch)

@@ -70,7 +70,7 @@ func newSite(t testing.TB, address string, toWorkers Protocol) *site {
 		for _, worker := range Workers {
 			for _, a := range activities {
 				count++
-				u := &user{activity: a, client: client{address: address, protocol: a.protocol, tag: fmt.Sprintf("tag-%02d", count), worker: worker}}
+				u := &user{activity: a, address: address, protocol: a.protocol, tag: fmt.Sprintf("tag-%02d", count), worker: worker}
 				if toWorkers == GRPC {
 					u.protocol = GRPC
 				}

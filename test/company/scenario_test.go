@@ -135,9 +135,9 @@ func (s *scenario) scatter(r *rand.Rand, p procedure, from int) {
 		t = s.teams[0]
 	}
 	next := step{
-		worker:  t.workerName(pick(r, domains), 1+r.IntN(t.size)),
-		site:    pick(r, t.sites),
-		options: options{holds: oneIn(r, 3), byName: oneIn(r, 3), reuses: oneIn(r, 4), waits: oneIn(r, 2)},
+		worker: t.workerName(pick(r, domains), 1+r.IntN(t.size)),
+		site:   pick(r, t.sites),
+		holds:  oneIn(r, 3), byName: oneIn(r, 3), reuses: oneIn(r, 4), waits: oneIn(r, 2),
 	}
 	for _, next.operation = range p {
 		if oneIn(r, 12) {

@@ -19,9 +19,9 @@ const settle = 15 * time.Second
 
 // roll runs `quorate workers roll` with its defaults. After a failure, the operator adds --resume.
 func (w *world) roll(ctx context.Context, o *outcome) error {
-	d := roll.Deployment{Cluster: rollCluster{w}, Output: o, Options: roll.Options{Application: appid.ID{Path: path}, Parallel: 1, Keep: 1,
+	d := roll.Deployment{Cluster: rollCluster{w}, Output: o, Application: appid.ID{Path: path}, Parallel: 1, Keep: 1,
 		Resume: len(w.state().Rolls()) > 0, Artifacts: strconv.Itoa(o.number),
-		Timeout: 5 * time.Minute, Settle: settle, Observe: 4 * settle, DoubtTimeout: 30 * time.Minute}}
+		Timeout: 5 * time.Minute, Settle: settle, Observe: 4 * settle, DoubtTimeout: 30 * time.Minute}
 	_, err := d.Run(ctx)
 	return err
 }

@@ -99,7 +99,7 @@ func (s *Server) respond(query dnsmessage.Message) *dnsmessage.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	response := &dnsmessage.Message{
-		Header:    dnsmessage.Header{ID: query.ID, Response: true, Authoritative: true, RecursionAvailable: true},
+		ID: query.ID, Response: true, Authoritative: true, RecursionAvailable: true,
 		Questions: query.Questions,
 	}
 	question := query.Questions[0]

@@ -322,8 +322,8 @@ func explainCondition(err error) error {
 }
 
 func tagsOf(t reflect.Type) (names []string) {
-	for i := range t.NumField() {
-		names = append(names, t.Field(i).Tag.Get("expr"))
+	for field := range t.Fields() {
+		names = append(names, field.Tag.Get("expr"))
 	}
 	return names
 }

@@ -85,7 +85,7 @@ func hasRuleForOtherHosts(s *fsm.State) bool {
 
 func describeLifted(x route.LiftedRule) OpenRule {
 	return OpenRule{
-		RuleBypass: route.RuleBypass{Rule: x.ListedBy, Key: x.Key},
+		Rule: x.ListedBy, Key: x.Key,
 		Effect: fmt.Sprintf(`%s lists %s, so %s.%s for "*" no longer restricts %s under that name`,
 			ruleName(x.ListedBy), x.Host, ruleName(x.Rule), x.Key, textfmt.Plain(x.Path)),
 		remedy:    "Add the name to the hosts of " + ruleName(x.Rule),

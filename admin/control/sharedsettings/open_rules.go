@@ -71,10 +71,10 @@ func openByRulesAlone(s *fsm.State) (list []OpenRule) {
 	}
 	for _, x := range config.OverriddenRestrictions(rules) {
 		list = append(list, OpenRule{
-			RuleBypass: route.RuleBypass{Rule: x.Rule, Key: x.Key},
-			Effect:     fmt.Sprintf("%s.%s never takes effect, because %s matches the same requests and takes precedence", ruleName(x.Rule), x.Key, ruleName(x.By)),
-			remedy:     fmt.Sprintf("Move %s before %s, or remove its %s", ruleName(x.Rule), ruleName(x.By), x.Key),
-			cause:      earlierRule,
+			Rule: x.Rule, Key: x.Key,
+			Effect: fmt.Sprintf("%s.%s never takes effect, because %s matches the same requests and takes precedence", ruleName(x.Rule), x.Key, ruleName(x.By)),
+			remedy: fmt.Sprintf("Move %s before %s, or remove its %s", ruleName(x.Rule), ruleName(x.By), x.Key),
+			cause:  earlierRule,
 		})
 	}
 	for _, x := range config.FileBypasses(rules) {
@@ -94,11 +94,11 @@ func describeFileBypass(x config.FileBypass) OpenRule {
 		url += " on " + x.Host
 	}
 	return OpenRule{
-		RuleBypass: route.RuleBypass{Rule: x.Rule, Key: x.Key},
-		Effect:     fmt.Sprintf("%s.%s restricts %s, but %s serves it without a restriction as %s", ruleName(x.Rule), x.Key, textfmt.Plain(x.File), ruleName(x.ServedBy), url),
-		remedy:     "Restrict that path too, or move the files to a separate root",
-		exemption:  "{" + exemption + "}",
-		cause:      otherFileURL,
+		Rule: x.Rule, Key: x.Key,
+		Effect:    fmt.Sprintf("%s.%s restricts %s, but %s serves it without a restriction as %s", ruleName(x.Rule), x.Key, textfmt.Plain(x.File), ruleName(x.ServedBy), url),
+		remedy:    "Restrict that path too, or move the files to a separate root",
+		exemption: "{" + exemption + "}",
+		cause:     otherFileURL,
 	}
 }
 

@@ -106,7 +106,7 @@ func TestWrongSecretIsRefused(t *testing.T) {
 			t.Errorf("the stranger is ready (%v) in cluster %q", s.Replica.Ready, s.Cluster.ID)
 		}
 	}
-	for _, line := range strings.Split(readLog(c, i), "\n") {
+	for line := range strings.SplitSeq(readLog(c, i), "\n") {
 		if strings.Contains(line, want) {
 			t.Logf("figure: wrong secret, running %v: %s", r.Running(), line)
 			break

@@ -50,7 +50,7 @@ func followTutorial(t *testing.T, name string, follow func(*reader)) {
 	page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", name))
 	r := &reader{t: t, home: home, page: string(page), outputsSeen: map[string]int{}}
 	r.must(err)
-	r.must(netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}))
+	r.must(netlink.LinkSetUp(&netlink.Device{Name: "lo"}))
 	r.blocks = slices.DeleteFunc(r.codeBlocks("sh"), func(block string) bool { return strings.HasPrefix(block, "sudo ") })
 	follow(r)
 	for _, block := range r.blocks {

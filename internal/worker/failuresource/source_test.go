@@ -69,7 +69,7 @@ func TestRuleCoversEachRequestedHost(t *testing.T) {
 
 func TestRuleListsOnlyTheMostFrequentHosts(t *testing.T) {
 	var requests []requestlog.Request
-	for _, host := range strings.Fields("a b c d e z z") {
+	for host := range strings.FieldsSeq("a b c d e z z") {
 		requests = append(requests, requestlog.Request{Host: host})
 	}
 	if got, want := hostMatcher(requests), `when: [{field: host, regex: '^(a|b|c|d|z)$'}]`; got != want {

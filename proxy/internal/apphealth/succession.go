@@ -1,6 +1,7 @@
 package apphealth
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -58,14 +59,11 @@ func (m *Monitor) supersede(path fsm.Path, now time.Time) (isChanged bool) {
 		if x.check.failure == "" || x.check.isSuperseded {
 			continue
 		}
-		for _, other := range m.tcpMembers[path] {
-			if x.yieldsTo(other) {
-				x.Context.SetLastResort(false)
-				x.check.isSuperseded = true
-				m.publish(x, now)
-				isChanged = true
-				break
-			}
+		if slices.ContainsFunc(m.tcpMembers[path], x.yieldsTo) {
+			x.Context.SetLastResort(false)
+			x.check.isSuperseded = true
+			m.publish(x, now)
+			isChanged = true
 		}
 	}
 	return isChanged

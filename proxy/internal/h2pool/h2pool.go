@@ -161,8 +161,7 @@ func (p *Pool) findShared(want *Criteria) *Conn {
 
 // takeIdle removes a usable connection from p.idle and returns it, or nil. It closes unusable ones.
 func (p *Pool) takeIdle(want *Criteria) *Conn {
-	for i := len(p.idle) - 1; i >= 0; i-- {
-		c := p.idle[i]
+	for i, c := range slices.Backward(p.idle) {
 		if !c.fits(want) {
 			continue
 		}

@@ -19,7 +19,7 @@ func TestOutlierNeedsAHighRateAGapAndEvidence(t *testing.T) {
 		"one that has recovered":   {1000, 50, 10, true, false},
 		"one like its peers":       {1000, 150, 100, true, false},
 	} {
-		w := window{Counts: errorrate.Counts{Requests: c.requests, Failures: c.failures}, outlier: c.wasOutlier}
+		w := window{Requests: c.requests, Failures: c.failures, outlier: c.wasOutlier}
 		peers := errorrate.Counts{Requests: 1000, Failures: c.failuresOfPeers}
 		w.compare(peers.Plus(w.asReference()), 2)
 		if w.outlier != c.want {

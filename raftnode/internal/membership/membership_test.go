@@ -15,10 +15,10 @@ import (
 func membershipOf(t *testing.T, wanted int, text string) Cluster {
 	t.Helper()
 	m := Cluster{Wanted: wanted}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		id, facts, _ := strings.Cut(word, ":")
 		s := Member{ID: id}
-		for _, fact := range strings.Split(facts, ",") {
+		for fact := range strings.SplitSeq(facts, ",") {
 			name, value, _ := strings.Cut(fact, "=")
 			age, _ := time.ParseDuration(value)
 			switch name {

@@ -46,7 +46,7 @@ func newTestLog(t *testing.T) (*Log, *fsm.State) {
 
 // runQuery runs a history query at the given index and time of day.
 func runQuery(l *Log, state *fsm.State, index uint64, at string, q api.HistoryQuery) api.History {
-	until := &HistoricalState{Moment: api.Moment{Index: index}, State: state}
+	until := &HistoricalState{Index: index, State: state}
 	until.Instant, _ = time.Parse(time.DateTime, "2026-11-24 "+at)
 	if q.Limit == 0 {
 		q.Limit = defaultHistoryLimit
@@ -246,7 +246,7 @@ func BenchmarkHistory(b *testing.B) {
 	l.entries.addObservations(seen)
 	*news = (*news)[len(*news)-maxCachedEvents:]
 	l.eventCache.to = 60_000
-	until := &HistoricalState{Moment: api.Moment{Index: 60_000}, State: fsm.New(), Instant: clock.Add(2 * time.Hour)}
+	until := &HistoricalState{Index: 60_000, State: fsm.New(), Instant: clock.Add(2 * time.Hour)}
 	for b.Loop() {
 		recent := l.eventCache.snapshot()
 		x := historyQuery{log: l, q: api.HistoryQuery{Limit: 50}, now: true, until: until}

@@ -51,7 +51,7 @@ func TestObserverReportsChanges(t *testing.T) {
 	} {
 		clock = clock.Add(time.Minute)
 		var lost []fsm.JVMRoute
-		for _, r := range strings.Fields(c.lost) {
+		for r := range strings.FieldsSeq(c.lost) {
 			lost = append(lost, fsm.JVMRoute(r))
 		}
 		got := o.observe(&View{Started: start, Version: "v1", At: clock, Index: 7, Leader: c.leader, Term: c.term, LeaderSince: start.Add(-time.Hour), Members: c.members, Unreachable: lost,

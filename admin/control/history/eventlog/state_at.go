@@ -25,13 +25,13 @@ type HistoricalState struct {
 func (l *Log) StateAt(current raftnode.Applied, field, moment string) (*HistoricalState, error) {
 	if moment == "" {
 		now := time.Now().UTC()
-		return &HistoricalState{Moment: api.Moment{Index: current.Index, Time: now}, State: current.State, Instant: now}, nil
+		return &HistoricalState{Index: current.Index, Time: now, State: current.State, Instant: now}, nil
 	}
 	m, err := history.ParseMoment(moment, time.Now())
 	if err != nil {
 		return nil, api.InvalidRequestError{Field: field, Err: err}
 	}
-	t := &HistoricalState{Moment: api.Moment{At: m.String(), Index: current.Index, Time: m.Time.UTC()}, State: current.State}
+	t := &HistoricalState{At: m.String(), Index: current.Index, Time: m.Time.UTC(), State: current.State}
 	switch {
 	case m.Time.After(time.Now().Add(time.Minute)) && m.Time.UnixMilli() > current.State.Time(): // allow for clock skew
 		return nil, api.InvalidRequestError{Field: field, Err: fmt.Errorf("%s is in the future", m)}

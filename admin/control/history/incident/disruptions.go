@@ -45,7 +45,7 @@ func (b *builder) extendRuns(runs []run, m *Minute, firstMillis int64, n uint64,
 	// A minute is written up to a second after its end.
 	first := earliest(latest(time.UnixMilli(firstMillis).UTC(), m.Start), m.interval().To.Add(-time.Millisecond))
 	if len(runs) == 0 || m.Start.Sub(runs[len(runs)-1].To) >= lookBack {
-		runs = append(runs, run{Interval: Interval{From: first}, minutes: map[time.Time]uint64{}})
+		runs = append(runs, run{From: first, minutes: map[time.Time]uint64{}})
 	}
 	r := &runs[len(runs)-1]
 	r.From, r.To = earliest(r.From, first), m.interval().To

@@ -199,7 +199,7 @@ func TestPauseOfDisruptionsIsNoEpisode(t *testing.T) {
 func TestOverviewCountsWhatItOmits(t *testing.T) {
 	r := &Report{}
 	for i := range uint64(maxHeadlines + 2) {
-		r.Applications = append(r.Applications, Application{Name: fmt.Sprint("/a", i), Episodes: []Episode{{Counts: Counts{Failed: i}}}})
+		r.Applications = append(r.Applications, Application{Name: fmt.Sprint("/a", i), Episodes: []Episode{{Failed: i}}})
 	}
 	got := presenter{r, time.UTC}.Overview()
 	if len(got.Headlines) != maxHeadlines || got.Omitted != 2 || !strings.HasPrefix(got.Headlines[0].Title, "/a5,") {

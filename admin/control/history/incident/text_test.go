@@ -14,7 +14,7 @@ import (
 func TestSummaryDoubtsUnobservedTimesOnlyWithoutFindings(t *testing.T) {
 	for want, applications := range map[string][]Application{
 		"1 application was affected.":                              {{Name: "/shop"}},
-		"5 requests got an error without reaching an application.": {{Counts: Counts{Failed: 2, ClientErrors: 3}}},
+		"5 requests got an error without reaching an application.": {{Failed: 2, ClientErrors: 3}},
 		"No application was seen to be affected while replicas were observing. If none was running in between, all applications were unavailable.": nil,
 	} {
 		r := &Report{Observers: []observation.Span{{Replica: "lb1"}}, Unobserved: []Interval{{}}, Applications: applications}

@@ -61,7 +61,7 @@ func parseContents(content []byte) *contents {
 			endStretch(now)
 		}
 		if open != nil {
-			current = &stretch{Span: Span{Replica: c.replica, From: now}, open: open, first: len(c.events)}
+			current = &stretch{Replica: c.replica, From: now, open: open, first: len(c.events)}
 		}
 		c.events = append(c.events, loadEvents(r.Events, c.replica)...)
 		if r.Checkpoint != nil || r.Events != nil {

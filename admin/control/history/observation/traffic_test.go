@@ -181,7 +181,7 @@ func TestTrafficKeepsDisruptionsWhoseRequestsAreAlreadyWritten(t *testing.T) {
 	s := newTestStore(t, dir, "lb1", Retention{})
 	want := counters.Disruptions{
 		Moves:    []counters.Move{{Worker: "a", Sessions: 1, Requests: 2, First: 3}},
-		Refusals: []counters.Refusal{{RefusalCause: counters.RefusalCause{Status: 403, Setting: "s", Rule: "r", RuleID: "i"}, Requests: 4, First: 5}},
+		Refusals: []counters.Refusal{{Status: 403, Setting: "s", Rule: "r", RuleID: "i", Requests: 4, First: 5}},
 	}
 	m := &TrafficMeter{
 		Store:           s,

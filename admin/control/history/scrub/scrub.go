@@ -108,7 +108,7 @@ func (s *Scrubber) listFiles(dataDir string) {
 			path := filepath.Join(dir, entry.Name())
 			f := s.files[path]
 			if f == nil {
-				f = &file{Damage: Damage{Path: path}, check: check}
+				f = &file{Path: path, check: check}
 			}
 			f.hasChanged = f.hasChanged || f.size != info.Size() || !f.modified.Equal(info.ModTime())
 			f.size = info.Size()

@@ -84,7 +84,7 @@ func (s scenario) availability(t testing.TB, unhealthy clusterHealth) availabili
 
 // problems runs the detectors for applications without enough workers, and lists those in sums.
 func (served availability) problems(sums *api.WorkerSums) []api.Problem {
-	a := &analysis{Input: &Input{View: View{Table: served.table}}, status: new(api.Status), served: served}
+	a := &analysis{Input: &Input{Table: served.table}, status: new(api.Status), served: served}
 	a.addAvailability()
 	*sums = a.status.Workers
 	return a.detect([]detector{unservedProblems, shortageProblems})

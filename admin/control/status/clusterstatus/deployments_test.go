@@ -21,7 +21,7 @@ func rollInDoubt(isSkipped bool) (r api.Roll) {
 }
 
 func TestDoubtIsNoProblemIfBriefOverruledOrOnlyOfTesters(t *testing.T) {
-	in := Input{View: View{Now: testTime}, Rolls: []api.Roll{{}, rollInDoubt(true)},
+	in := Input{Now: testTime, Rolls: []api.Roll{{}, rollInDoubt(true)},
 		Rollouts: []api.Rollout{rolloutInDoubt(1, 59*time.Second), rolloutInDoubt(0, time.Hour)}}
 	if got := doubtProblems(&analysis{Input: &in}); got != nil {
 		t.Errorf("got %v", got)

@@ -32,8 +32,8 @@ func inputWith(table *route.Table) *Input {
 			Ready: true, Addresses: raftnode.Addresses{Traffic: []string{":80"}}}}
 	}
 	return &Input{
-		OpenRules:    FindOpenRules(table, testTime, nil),
-		View:         View{Now: testTime, Table: table, Members: []raftnode.Member{member("lb1"), member("lb2")}},
+		OpenRules: FindOpenRules(table, testTime, nil),
+		Now:       testTime, Table: table, Members: []raftnode.Member{member("lb1"), member("lb2")},
 		State:        table.State(),
 		Self:         api.Self{ID: "lb1", Name: "lb1", Ready: true},
 		Config:       new(config.Config),

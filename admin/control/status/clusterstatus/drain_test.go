@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/connectivity"
-	"github.com/quorate/quorate/internal/sessioncount"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -146,7 +145,7 @@ func TestSessionsOfADrainAreMergedFromReachableReplicas(t *testing.T) {
 		s.Applications = []fsm.Application{{Context: "/shop", SessionTimeout: 60_000}}
 	}).state(t)).Table
 	saw := func(isComplete bool, hashes ...uint32) raftnode.Member {
-		seen := &raftnode.SeenSessions{Sample: sessioncount.Sample{Hashes: hashes}, Complete: isComplete}
+		seen := &raftnode.SeenSessions{Hashes: hashes, Complete: isComplete}
 		return raftnode.Member{Reachable: true, Report: raftnode.Report{Draining: []raftnode.Draining{{Route: "w1", Sessions: seen}}}}
 	}
 	for name, c := range map[string]struct {

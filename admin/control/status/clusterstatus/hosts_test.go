@@ -22,7 +22,7 @@ func TestFullHostListIsAProblem(t *testing.T) {
 	}
 	problemsWith := func(names []string) []api.Problem {
 		table := scenario{fsm.RememberHosts(names...)}.availability(t, nil).table
-		return hostLimitProblems(&analysis{Input: &Input{View: View{Table: table}}})
+		return hostLimitProblems(&analysis{Input: &Input{Table: table}})
 	}
 	if got := problemsWith(names[1:]); len(got) > 0 {
 		t.Errorf("below the limit: %+v", got)

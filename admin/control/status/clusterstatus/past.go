@@ -45,7 +45,7 @@ func BuildPast(in *PastInput) api.Status {
 		Rolls:        stateview.RollsOf(state),
 		LiveVersions: stateview.LiveVersionsOf(state),
 	}
-	then := &Input{View: View{Now: in.Instant, Table: in.Table}, State: state, Deployed: CountDeployed(in.Table.Nodes(), nil)}
+	then := &Input{Now: in.Instant, Table: in.Table, State: state, Deployed: CountDeployed(in.Table.Nodes(), nil)}
 	a := &analysis{Input: then, status: out}
 	a.addWorkers(workerStatusesAt(in.Past), nil)
 	a.addAvailability()

@@ -22,7 +22,7 @@ func TestListenerIsEmptyIfItHasOnlyACMEWithoutHosts(t *testing.T) {
 		{Address: ":80"},
 		{Address: ":443", TLS: &config.TrafficTLS{ACME: true}},
 		{Address: ":444", TLS: &config.TrafficTLS{}},
-		{Address: ":445", TLS: &config.TrafficTLS{ACME: true, TLS: config.TLS{CertFile: "a.pem"}}},
+		{Address: ":445", TLS: &config.TrafficTLS{ACME: true, CertFile: "a.pem"}},
 		{Address: ":446", TLS: &config.TrafficTLS{ACME: true, Certificates: []config.Certificate{{}}}},
 	}
 	wantEqual(t, "without hosts", emptyListenerProblems(analyze(in)), []api.Problem{{Code: problem.ACMENoCertificate, Replica: "lb1",

@@ -29,7 +29,7 @@ func TestUnwritableVotersAreCounted(t *testing.T) {
 
 // reportsOf returns an analysis for the detectors that read only the state and the members' reports.
 func reportsOf(state *fsm.State, now time.Time, members ...raftnode.Member) *analysis {
-	return &analysis{Input: &Input{State: state, View: View{Now: now, Members: members}}}
+	return &analysis{Input: &Input{State: state, Now: now, Members: members}}
 }
 
 // BenchmarkBuild measures the status of a large healthy cluster, which the console and the metrics

@@ -213,8 +213,7 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 			return statusUnreachable, "accepts connections, but has not responded for " + textfmt.Duration(w.Now.Sub(since))
 		}
 		err := w.probeOf(n.Route).Err
-		var wrong *health.AnswerError
-		if errors.As(err, &wrong) {
+		if wrong, ok := errors.AsType[*health.AnswerError](err); ok {
 			why = wrong.Error()
 		} else {
 			why = w.describeNoConnection(n.Route, err)

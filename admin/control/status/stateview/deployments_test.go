@@ -59,7 +59,7 @@ func TestRolloutHasNoActualShareWithoutASubstitute(t *testing.T) {
 
 func TestRolloutInDoubtCanBeOverruled(t *testing.T) {
 	s, r := blueAndGreen(t), rolloutToGreen()
-	inDoubt := rollout.Progress{Verdict: rollout.Verdict{Doubt: "slow"}, Waiting: "more requests"}
+	inDoubt := rollout.Progress{Doubt: "slow", Waiting: "more requests"}
 	for name, c := range map[string]struct {
 		state          *fsm.State
 		skipsJudgement bool

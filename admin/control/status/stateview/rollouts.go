@@ -38,8 +38,8 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) api.Roll
 	p := r.Plan
 	out := api.Rollout{ID: r.ID, Context: string(r.Path), Alias: r.Alias, Application: appid.OfRollout(s, r).String(), Balancer: r.Balancer, Target: r.Target(),
 		State: r.State.String(), Percent: r.Percent(), Step: r.Step, Manual: r.Manual, Since: time.UnixMilli(r.Since).UTC(), By: r.By, Reason: r.Reason,
-		RolloutPlan: api.RolloutPlan{Steps: p.Steps, Interval: new(float64(p.Interval) / 1000), MinRequests: &p.MinRequests, MaxErrorIncrease: new(float64(p.MaxErrorIncrease) / 1e6),
-			OnFailure: new(p.OnFailure()), PreviewClients: append([]string{}, p.PreviewClients...), PreviewCookie: &p.PreviewCookie},
+		Steps: p.Steps, Interval: new(float64(p.Interval) / 1000), MinRequests: &p.MinRequests, MaxErrorIncrease: new(float64(p.MaxErrorIncrease) / 1e6),
+		OnFailure: new(p.OnFailure()), PreviewClients: append([]string{}, p.PreviewClients...), PreviewCookie: &p.PreviewCookie,
 		New: versionOf(progress.New), Old: versionOf(progress.Old), Waiting: progress.Waiting, Doubt: cmp.Or(progress.Harm, progress.Doubt),
 		DoubtSince: progress.DoubtSince.UTC(), SkipJudgement: r.SkipsJudgement, Qualifier: appid.RolloutQualifier(s, r),
 	}

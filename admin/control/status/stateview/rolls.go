@@ -21,10 +21,9 @@ func RollsOf(s *fsm.State) (list []api.Roll) {
 
 // RollOf describes a rolling deployment of s with a judgement, which can be nil.
 func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) api.Roll {
-	out := api.Roll{Failure: r.Failure, By: r.By, Since: time.UnixMilli(r.Since).UTC(), Workers: []api.RollWorker{}, RollPlan: api.RollPlan{
-		RollKey: api.RollKey{Context: string(r.Path), Alias: r.Alias, Run: r.Run},
-		Script:  r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit, SkipJudgement: r.SkipsJudgement,
-	}}
+	out := api.Roll{Failure: r.Failure, By: r.By, Since: time.UnixMilli(r.Since).UTC(), Workers: []api.RollWorker{},
+		Context: string(r.Path), Alias: r.Alias, Run: r.Run,
+		Script: r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit, SkipJudgement: r.SkipsJudgement}
 	out.Balancer, out.ToBalancer = r.Balancer, r.ToBalancer
 	if names := s.BalancersOf(r); r.Balancer == "" && len(names) == 1 { // a record from before schema version 8 has none
 		out.Balancer = names[0]

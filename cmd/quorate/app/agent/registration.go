@@ -51,7 +51,7 @@ const relinkInterval = 2 * time.Second
 
 // newRegistration contacts the replicas in the background until ctx is done.
 func newRegistration(ctx context.Context, c *Config, tasks *sync.WaitGroup) *registration {
-	r := &registration{cfg: c, warnings: warnings{log: c.Log, logged: map[string]time.Time{}}, host: c.Host,
+	r := &registration{cfg: c, log: c.Log, logged: map[string]time.Time{}, host: c.Host,
 		arrivals: make(chan *link, len(c.Replicas)), linked: make(chan struct{}, 1)}
 	r.relink = func(base string, delay time.Duration) {
 		tasks.Go(func() {

@@ -42,7 +42,7 @@ func TestErrorResponsesGetACodeAndAHint(t *testing.T) {
 }
 
 func TestResponsesOfOtherServersGetAHint(t *testing.T) {
-	c := &apiClient{adminAddress: adminAddress{addr: "lb1:7302", base: "http://lb1:7302"}}
+	c := &apiClient{addr: "lb1:7302", base: "http://lb1:7302"}
 	for body, want := range map[string]string{
 		"<html>Bad Request</html>":                        hintAdminPort,
 		`{"error": "bad"}`:                                hintAdminPort,
@@ -84,7 +84,7 @@ func TestErrorsOfOtherServersAreNotMisread(t *testing.T) {
 		{"http://lb1", 403, "use HTTPS", "lb1/x: 403 Forbidden"},
 		{"http://lb1", 403, `{"detail": "no", "code": 7}`, "lb1/x: 403 Forbidden"},
 	} {
-		client := apiClient{adminAddress: adminAddress{addr: "lb1", base: c.base}}
+		client := apiClient{addr: "lb1", base: c.base}
 		wantText(t, client.statusError(endpoint.Request{Target: "/x"}, c.status, []byte(c.body)), c.want)
 	}
 }

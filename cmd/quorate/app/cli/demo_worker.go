@@ -41,10 +41,10 @@ and "plain".`,
 			if mcmp == "" {
 				return usageError{errors.New("demo worker: --mcmp is required: specify the MCMP addresses of the replicas")}
 			}
-			for _, p := range strings.Split(mcmp, ",") {
+			for p := range strings.SplitSeq(mcmp, ",") {
 				w.Balancers = append(w.Balancers, hostport.WithDefaultPort(strings.TrimSpace(p), defaultMCMPPort))
 			}
-			for _, p := range strings.Split(contexts, ",") {
+			for p := range strings.SplitSeq(contexts, ",") {
 				if !strings.HasPrefix(p, "/") {
 					return usageError{fmt.Errorf("demo worker: --context: %q: must start with /", p)}
 				}

@@ -51,7 +51,7 @@ func TestDrainFailsIfItsHoldIsRefused(t *testing.T) {
 
 func TestDrainOfAnApplicationNoticesANewPartition(t *testing.T) {
 	g, _ := stubs{on(api.GetApplicationDrain, api.Drain{Hold: new(api.Hold), Idle: 120, Partitioned: []string{"lb2"}})}.connect()
-	d := drainer{holdTarget: holdTarget{Path: "/shop"}, g: g}
+	d := drainer{Path: "/shop", g: g}
 	_, err := d.waitUntilDrained(t.Context(), time.Now().Add(-time.Hour), nil, new(api.Drain))
 	wantText(t, err, "drain /shop on all workers: not drained after 30m: lb2 may be partitioned and still send requests")
 }

@@ -98,7 +98,7 @@ func flagSections(c *cobra.Command) (sections []flagSection) {
 	collect := func(group helpGroup) flagSection {
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 		flags.SortFlags = false
-		for _, name := range strings.Fields(group.names) {
+		for name := range strings.FieldsSeq(group.names) {
 			if f := local.Lookup(name); f != nil {
 				flags.AddFlag(f)
 				isGrouped[name] = true

@@ -64,7 +64,7 @@ func TestGroupedHelpPagesMatchTheirGroups(t *testing.T) {
 			t.Errorf("%s: the page has %q, want it to start with the common flags of %q", command, blocks, groups)
 			continue
 		}
-		for _, name := range strings.Fields(blocks[len(groups)].names) {
+		for name := range strings.FieldsSeq(blocks[len(groups)].names) {
 			if name != "help" && name != "output" {
 				t.Errorf("%s: add --%s to one of its helpGroups", command, name)
 			}

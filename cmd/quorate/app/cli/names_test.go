@@ -180,7 +180,7 @@ type sites struct {
 // loseWorkers starts an outage of both sites.
 func (x sites) loseWorkers(t *testing.T) {
 	x.isDown.Store(true)
-	for _, name := range strings.Fields(x.words.Replace("BLUE GREEN BLUE-blog GREEN-blog")) {
+	for name := range strings.FieldsSeq(x.words.Replace("BLUE GREEN BLUE-blog GREEN-blog")) {
 		testenv.Eventually(t, name+" is unreachable", func() bool {
 			x.s.Call(t, "GET /api/v1/workers/"+name+"/ready", "") // starts a check
 			return strings.Contains(runAgainst(x.s, "workers -o json "+name).stdout, `"unreachable"`)

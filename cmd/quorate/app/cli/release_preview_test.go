@@ -11,7 +11,7 @@ func TestPreviewOfAReleaseListsTheHoldsOfItsWorker(t *testing.T) {
 		{Route: "w2", Context: "/shop", Alias: "a.example", Hold: api.Hold{Mode: "drain"}},
 		{Route: "w1", Context: "/shop", Alias: "b.example", Hold: api.Hold{Mode: "drain"}},
 	}
-	r := &releaser{holdTarget: holdTarget{worker: "w1"}}
+	r := &releaser{worker: "w1"}
 	wantText(t, r.describeEnding(holds), "It would end:\n- b.example/shop of w1: drain...")
 	r.ForZone = true
 	wantText(t, r.describeEnding(holds), "It would end this, but only if it was set with --zone:\n- b.example/shop of w1: drain...")

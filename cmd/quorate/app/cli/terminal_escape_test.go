@@ -49,8 +49,8 @@ func fillStrings(v reflect.Value, text string) {
 		if v.Type() == reflect.TypeFor[time.Time]() {
 			return
 		}
-		for i := range v.NumField() {
-			fillStrings(v.Field(i), text)
+		for _, field := range v.Fields() {
+			fillStrings(field, text)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestRollDryRunNeedsQuorumIfAllWorkersAreDrained(t *testing.T) {
 	t.Parallel()
 	var status api.Status
 	status.Workers.Holds = []api.Intent{{Route: "w1", Hold: api.Hold{Mode: "drain", Reason: "workers roll of /shop"}}}
-	ended := api.Roll{RollPlan: api.RollPlan{RollKey: api.RollKey{Context: "/shop", Run: 42}}, Workers: []api.RollWorker{{Route: "w1", Stage: api.RollUpdating}}}
+	ended := api.Roll{Context: "/shop", Run: 42, Workers: []api.RollWorker{{Route: "w1", Stage: api.RollUpdating}}}
 	stale := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		switch {
@@ -134,7 +134,7 @@ func TestRollRetriesOnlyWhatMayPass(t *testing.T) {
 			defer cancel()
 			g, output := stubs{on(api.DrainWorker, c.status)}.connect()
 			began := time.Now()
-			err := newRollCluster(&roller{g: g}).Change(ctx, roll.Change{Action: roll.Drain, Target: roll.Target{Worker: "w1"}, Patient: c.patient})
+			err := newRollCluster(&roller{g: g}).Change(ctx, roll.Change{Action: roll.Drain, Worker: "w1", Patient: c.patient})
 			if statusCodeOf(err) != c.status || time.Since(began) != c.took {
 				t.Errorf("%+v: %v after %s", c, err, time.Since(began))
 			}
@@ -178,7 +178,7 @@ func TestRollClassifiesErrors(t *testing.T) {
 func TestRollWarnsOnlyAboutRealUnconfirmedChanges(t *testing.T) {
 	for dryRun, want := range map[bool]string{true: "", false: "quorate: warning: not confirmed by lb2: requests for w1 ...\n"} {
 		g, output := stubs{on(api.HoldWorker, api.Drain{Unconfirmed: []string{"lb2"}})}.connect()
-		change := roll.Change{Action: roll.Hold, Target: roll.Target{Worker: "w1"}, DryRun: dryRun}
+		change := roll.Change{Action: roll.Hold, Worker: "w1", DryRun: dryRun}
 		if err := newRollCluster(&roller{g: g}).Change(t.Context(), change); err != nil {
 			t.Error(err)
 		}
@@ -190,7 +190,7 @@ func TestPreviewOfARollIsNotRetried(t *testing.T) {
 	g, output := stubs{on(api.DrainWorker, 503, "{}")}.connect()
 	r := &roller{g: g}
 	r.drain.dryRun = true
-	wantText(t, newRollCluster(r).Change(t.Context(), roll.Change{Action: roll.Drain, Target: roll.Target{Worker: "w1"}}), "lb1: refused")
+	wantText(t, newRollCluster(r).Change(t.Context(), roll.Change{Action: roll.Drain, Worker: "w1"}), "lb1: refused")
 	wantText(t, output, "")
 }
 

@@ -133,7 +133,7 @@ func TestConfigurationYieldsRequests(t *testing.T) {
 	}
 	s := &Sample{Max: 5000}
 	AddHTTPD(s, items, root, "default")
-	for _, want := range strings.Fields(`default/private/ default/private/plan%201.txt default/private/x.bak default/.ht default/.git/
+	for want := range strings.FieldsSeq(`default/private/ default/private/plan%201.txt default/private/x.bak default/.ht default/.git/
 		default/s/in/x.html a.example/adm1/ a.example/ops1/ x.b.example/app a.example/app/x.html a.example/appx a.example/old
 		a.example/jk/x.jsp c.example/ d.example/ a.example/r/x.php a.example/r/nox.php a.example/x.old`) {
 		host, path, _ := strings.Cut(want, "/")

@@ -56,8 +56,8 @@ func writeTLSFiles(t *testing.T, end time.Time) config.AdminTLS {
 	dir, ca := t.TempDir(), testcert.New("ca")
 	certFile, keyFile, err := ca.IssueBetween(end.AddDate(0, 0, -90), end, "lb1").Write(dir, "lb1")
 	must(t, err)
-	files := config.AdminTLS{CertFile: certFile, KeyFile: keyFile, ClientCAFile: filepath.Join(dir, "ca.pem")}
-	files.ClientCRLFile = filepath.Join(dir, "ca.crl")
+	files := config.AdminTLS{CertFile: certFile, KeyFile: keyFile, ClientCAFile: filepath.Join(dir, "ca.pem"),
+		ClientCRLFile: filepath.Join(dir, "ca.crl")}
 	must(t, os.WriteFile(files.ClientCAFile, ca.CertPEM(), 0o600))
 	must(t, os.WriteFile(files.ClientCRLFile, ca.CRL(end), 0o600))
 	return files

@@ -73,7 +73,7 @@ type OldProcesses struct {
 // Inherit starts to follow the predecessor, which has sent the message with Start. The returned channel is
 // closed when the predecessor's last message has been handled.
 func (o *OldProcesses) Inherit(from *Predecessor, start Message) (ended <-chan struct{}) {
-	p := &OldProcess{Offer: Offer{PID: from.PID}, InFlight: start.Start.InFlight, link: from.Link}
+	p := &OldProcess{PID: from.PID, InFlight: start.Start.InFlight, link: from.Link}
 	if start.InFlight != nil {
 		p.update(&start)
 	}

@@ -68,9 +68,9 @@ func (f *trustFixture) connect(client testcert.Certificate, sessions tls.ClientS
 		must(f.t, err)
 		f.t.Cleanup(func() { socket.Close() })
 		socket.SetDeadline(time.Now().Add(testenv.Timeout))
-		c := keptConn{name: to.name + " with " + to.protocol}
-		c.Conn = tls.Client(socket, &tls.Config{InsecureSkipVerify: true, ServerName: to.name, NextProtos: []string{to.protocol},
-			Certificates: []tls.Certificate{client.TLS}, ClientSessionCache: sessions})
+		c := keptConn{name: to.name + " with " + to.protocol,
+			Conn: tls.Client(socket, &tls.Config{InsecureSkipVerify: true, ServerName: to.name, NextProtos: []string{to.protocol},
+				Certificates: []tls.Certificate{client.TLS}, ClientSessionCache: sessions})}
 		if to.protocol == "h2" {
 			c.request = requestWithHTTP2(c.Conn)
 		} else {

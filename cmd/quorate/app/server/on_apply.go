@@ -43,7 +43,7 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 
 // recordLastChange stores the last event of an entry for the status.
 func (s *Server) recordLastChange(index uint64, e fsm.Entry, results []fsm.Result) {
-	for i := len(e.Commands) - 1; i >= 0; i-- {
+	for i, command := range slices.Backward(e.Commands) {
 		if events := results[i].Events; len(events) > 0 {
 			v := events[len(events)-1]
 			s.lastChange.Store(&api.Change{
@@ -52,7 +52,7 @@ func (s *Server) recordLastChange(index uint64, e fsm.Entry, results []fsm.Resul
 				Op:      v.Op,
 				Route:   string(v.Route),
 				Context: string(v.Context),
-				Replica: e.Commands[i].Replica,
+				Replica: command.Replica,
 				Detail:  v.Detail,
 			})
 			return

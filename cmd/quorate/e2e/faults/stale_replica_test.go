@@ -68,7 +68,7 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 		api.RollBackRollout.Request(rollout),
 		api.FinishRollout.Request(rollout),
 		api.SetLiveVersion.Request(api.LiveVersionRequest{Context: "/shop", All: true}),
-		api.StartRoll.Request(api.RollStartRequest{RollPlan: api.RollPlan{RollKey: roll}}),
+		api.StartRoll.Request(api.RollStartRequest{RollKey: roll}),
 		api.UpdateRoll.Request(api.RollUpdateRequest{RollKey: roll, Failure: "interrupted"}),
 		api.EndRoll.Request(api.RollEndRequest{RollKey: roll}),
 		api.AddToken.Request(api.AddTokenRequest{Name: "ci", Role: "view"}),

@@ -102,7 +102,7 @@ func (c *cluster) registerWorkers() {
 		name := workerOf(team, i%workersPerTeam)
 		send("CONFIG", fmt.Sprintf("JVMRoute=%s&Balancer=%s&Host=127.0.0.1&Port=%d&Type=http", name, balancerOf(team), port))
 		if c.isMultiTenant {
-			for _, path := range strings.Fields("/ /a /b /c /d /e /f /g /h /i") {
+			for path := range strings.FieldsSeq("/ /a /b /c /d /e /f /g /h /i") {
 				send("ENABLE-APP", e2ekit.AppBody(name, path))
 			}
 		} else {

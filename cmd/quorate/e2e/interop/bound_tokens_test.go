@@ -32,7 +32,7 @@ func TestCheckBoundTokens(t *testing.T) {
 			}
 			c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"mcmp.tokens_file=" + file}})
 			c.StartAll()
-			k := &settingsScenario{Report: e2ekit.Report{T: t}, c: c, faults: kind.faults}
+			k := &settingsScenario{T: t, c: c, faults: kind.faults}
 			defer k.finish()
 			_, mcmp := c.Addresses()
 			for _, route := range []string{"w1", "w2"} {

@@ -99,7 +99,7 @@ type settingsScenario struct {
 }
 
 func startSettingsScenario(t *testing.T, kind serverKind) *settingsScenario {
-	k := &settingsScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), faults: kind.faults}
+	k := &settingsScenario{T: t, c: e2ekit.StartCluster(t), faults: kind.faults}
 	_, mcmp := k.c.Addresses()
 	for _, route := range []string{"w1", "w2"} {
 		start := kind.install(t, route, mcmp)

@@ -96,7 +96,7 @@ type deployScenario struct {
 }
 
 func newDeployScenario(t *testing.T) *deployScenario {
-	k := &deployScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), visits: appserver.ShopRequests}
+	k := &deployScenario{T: t, c: e2ekit.StartCluster(t), visits: appserver.ShopRequests}
 	k.traffic, k.mcmp = k.c.Addresses()
 	return k
 }

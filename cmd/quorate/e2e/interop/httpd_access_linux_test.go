@@ -38,7 +38,7 @@ func testRandomAccess(t *testing.T, seed uint64) {
 			conf.WriteString(a.randomSection())
 		}
 		conf.WriteString("ProxyPass / http://127.0.0.1:@app1@/\n</VirtualHost>\n")
-		for _, path := range strings.Fields("/ /a /a/ /a/b /a/b/c /ax /c/x") {
+		for path := range strings.FieldsSeq("/ /a /a/ /a/b /a/b/c /ax /c/x") {
 			for _, client := range randomClients {
 				for _, method := range []string{"GET", "POST"} {
 					requests = append(requests, &testRequest{URL: "http://" + host + path, From: client, Method: method})

@@ -107,7 +107,7 @@ func testFixedCases(t *testing.T, cases []fixedCase) {
 	newLab(t).runOnBenches(0, uint64(len(cases)), func(b *bench, i uint64) {
 		c := cases[i]
 		var requests []*testRequest
-		for _, path := range strings.Fields(c.paths) {
+		for path := range strings.FieldsSeq(c.paths) {
 			requests = append(requests, &testRequest{URL: urlOf("80", "www.example", path), Method: http.MethodGet, From: "127.0.0.1", forbiddenPage: c.forbiddenPage})
 		}
 		lines := strings.Split(c.text, " ; ")

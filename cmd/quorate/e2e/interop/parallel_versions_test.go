@@ -31,7 +31,7 @@ type versionSession struct {
 }
 
 func newVersionsScenario(t *testing.T) *versionsScenario {
-	k := &versionsScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t)}
+	k := &versionsScenario{T: t, c: e2ekit.StartCluster(t)}
 	k.traffic, k.mcmp = k.c.Addresses()
 	return k
 }

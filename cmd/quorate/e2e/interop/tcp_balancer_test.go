@@ -28,7 +28,7 @@ func TestCheckWorkersBehindTCPBalancer(t *testing.T) {
 }
 
 func testBehindTCPBalancer(t *testing.T, classes string, messagesPerConnection int) {
-	k := &leaveScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), classes: classes}
+	k := &leaveScenario{T: t, c: e2ekit.StartCluster(t), classes: classes}
 	defer k.Print()
 	traffic, mcmp := k.c.Addresses()
 	k.traffic, k.mcmp = traffic, []string{startTCPBalancer(t, mcmp, messagesPerConnection)}

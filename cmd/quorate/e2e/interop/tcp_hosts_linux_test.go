@@ -30,7 +30,7 @@ type tcpHosts struct {
 
 // newTCPHosts prepares the hosts, and gives the test's namespace further addresses for servers.
 func newTCPHosts(t *testing.T, addresses ...string) *tcpHosts {
-	h := &tcpHosts{Machines: e2ekit.NewMachines(t), Report: e2ekit.Report{T: t}, t: t}
+	h := &tcpHosts{Machines: e2ekit.NewMachines(t), T: t, t: t}
 	h.SetDNS(true)
 	for _, address := range addresses {
 		h.RunIP("addr add %s/24 dev lan", address)

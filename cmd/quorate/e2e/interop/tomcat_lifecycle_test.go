@@ -31,7 +31,7 @@ func TestCheckWorkersLeave(t *testing.T) {
 	if !known {
 		t.Fatalf("TOMCAT: no version %s", version)
 	}
-	k := &leaveScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), classes: appserver.BuildTomcat(t, changes...)}
+	k := &leaveScenario{T: t, c: e2ekit.StartCluster(t), classes: appserver.BuildTomcat(t, changes...)}
 	defer k.Print()
 	k.traffic, k.mcmp = k.c.Addresses()
 	k.start("stays", "HTTP/1.1", k.freePort())

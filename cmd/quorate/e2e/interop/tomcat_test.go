@@ -21,7 +21,7 @@ import (
 // Three Tomcats with the published mod_cluster client register with every replica. Workers and
 // replicas are then stopped and killed, which clients must not notice.
 func TestCheckTomcat(t *testing.T) {
-	k := &tomcatScenario{Report: e2ekit.Report{T: t}, workers: map[string]*appserver.Tomcat{}}
+	k := &tomcatScenario{T: t, workers: map[string]*appserver.Tomcat{}}
 	defer k.Print()
 	began := time.Now()
 	k.classes = appserver.BuildTomcat(t)

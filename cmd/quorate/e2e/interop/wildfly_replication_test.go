@@ -27,7 +27,7 @@ func TestCheckRollWithReplicatedSessions(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"shared.applications[0].context=/shop",
 		"shared.applications[0].session_timeout=30m", "shared.applications[0].health_check.path=/shop/health"}})
 	c.StartAll()
-	k := &deployScenario{Report: e2ekit.Report{T: t}, c: c, visits: appserver.ShopRequests}
+	k := &deployScenario{T: t, c: c, visits: appserver.ShopRequests}
 	defer k.Print()
 	k.traffic, k.mcmp = c.Addresses()
 	members := []string{e2ekit.FreeAddress(t), e2ekit.FreeAddress(t)}

@@ -29,7 +29,7 @@ func TestSoakWildFly(t *testing.T) {
 }
 
 func testWildFly(t *testing.T, listener string) {
-	k := &wildflyScenario{Scenario: appserver.Scenario{Report: e2ekit.Report{T: t}, Faults: appserver.Faults{RefusesSessions: true}}}
+	k := &wildflyScenario{T: t, Faults: appserver.Faults{RefusesSessions: true}}
 	defer k.Print()
 	began := time.Now()
 	k.home = appserver.UnpackWildFly(t)

@@ -74,7 +74,7 @@ func TestCheckOlderServers(t *testing.T) {
 		for _, connector := range []string{"http", "ajp"} {
 			t.Run(s.name+"/"+connector, func(t *testing.T) {
 				t.Parallel()
-				k := &appserver.Scenario{Report: e2ekit.Report{T: t}, Cluster: e2ekit.StartCluster(t), Faults: s.faults}
+				k := &appserver.Scenario{T: t, Cluster: e2ekit.StartCluster(t), Faults: s.faults}
 				defer k.Print()
 				k.Traffic, k.MCMP = k.Cluster.Addresses()
 				launch := s.install(t, connector, shop, k.MCMP)

@@ -244,7 +244,7 @@ func addCompiled(w *tar.Writer, cache, as string) error {
 	// Include the empty file, because Go also caches the compiler's messages, which are usually
 	// empty.
 	wanted := map[string]bool{fmt.Sprintf("%x", sha256.Sum256(nil)): true}
-	for _, file := range strings.Fields(string(out)) {
+	for file := range strings.FieldsSeq(string(out)) {
 		wanted[strings.TrimSuffix(filepath.Base(file), "-d")] = true
 	}
 	return filepath.WalkDir(cache, func(file string, d fs.DirEntry, err error) error {

@@ -132,7 +132,7 @@ func startIndependentHTTPD(c *sitetest.Cluster, s sitenet.Site, workers []*sitet
 	h, root := c.Network.AddHost(s), c.T.TempDir()
 	address = h.Address + ":8080"
 	var b strings.Builder
-	for _, m := range strings.Fields("mpm_event authz_core proxy proxy_http proxy_balancer lbmethod_byrequests slotmem_shm") {
+	for m := range strings.FieldsSeq("mpm_event authz_core proxy proxy_http proxy_balancer lbmethod_byrequests slotmem_shm") {
 		fmt.Fprintf(&b, "LoadModule %s_module /usr/lib/apache2/modules/mod_%[1]s.so\n", m)
 	}
 	b.WriteString("DefaultRuntimeDir .\nPidFile httpd.pid\nErrorLog /dev/stderr\nServerName localhost\nUser www-data\nGroup www-data\n")

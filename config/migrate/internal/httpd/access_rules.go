@@ -176,7 +176,7 @@ func (k *clientClasses) nestingLevels(g allowedClients) []ipset.Set {
 // access depends only on the network, and not on the method, scheme or client certificate.
 func allowedNetworks(sections []*section, where *match) (from ipset.Set, alone bool) {
 	k := classifyClients(sections)
-	a := area{layer: layer{match: *where}}
+	a := area{match: *where}
 	k.evaluateArea(sections, &a)
 	all := slices.Concat(a.plain, a.secure)
 	alone = !slices.ContainsFunc(all, func(g allowedClients) bool { return g != all[0] || g.cert || g.anonymous != "" })

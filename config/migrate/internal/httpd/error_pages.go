@@ -23,7 +23,7 @@ func handleErrorDocument(w *walker, d *source.Directive, s scope) outcome {
 	status, page := d.Arg(0), strings.Join(d.Args[min(1, len(d.Args)):], " ")
 	n, err := strconv.Atoi(status)
 	add := func(at, text string) outcome {
-		s.section.others = append(s.section.others, rule{from: d.Where(), match: match{prefix: "/"}, key: "error_pages " + status,
+		s.section.others = append(s.section.others, rule{from: d.Where(), prefix: "/", key: "error_pages " + status,
 			values: []ruleValue{{keys: []string{at, status}, value: text, quoted: at == "error_pages"}}})
 		return converted("shared.rules[]."+at, "")
 	}

@@ -50,7 +50,7 @@ func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 	if s.host.isMCMPOnly() || (stock && !mayRunScripts) {
 		return needless("part of httpd's default configuration")
 	}
-	p := pattern{match: match{prefix: d.Arg(0)}}
+	p := pattern{prefix: d.Arg(0)}
 	file := d.Arg(1)
 	keep := true
 	problem := ""
@@ -72,7 +72,7 @@ func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 		problem = r.setFiles(w.conv.files.FullName(file), keep)
 	}
 	if r.path != "" && !hasExtension.MatchString(r.path) && d.Is("Alias") { // paths below the file do not reach the DocumentRoot
-		s.host.aliases = append(s.host.aliases, rule{from: r.from, match: match{prefix: strings.TrimSuffix(r.path, "/") + "/"}, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}})
+		s.host.aliases = append(s.host.aliases, rule{from: r.from, prefix: strings.TrimSuffix(r.path, "/") + "/", key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}})
 	}
 	s.host.aliases = append(s.host.aliases, r)
 	if stock { // the scripts can lie below the DocumentRoot

@@ -33,7 +33,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 			return w.convertLiteralPattern(d, s)
 		}
 		ok := true
-		p = pattern{match: match{prefix: args[0]}}
+		p = pattern{prefix: args[0]}
 		if isRegex {
 			p, caveat, ok = readActionPattern(args[0], args[1] == "!")
 		}
@@ -251,7 +251,7 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 	keep, caveat := false, ""
 	if len(args) > 1 || (!away && len(args) == 1) { // the directive has a URL path argument
 		ok := true
-		p = pattern{match: match{prefix: args[0]}}
+		p = pattern{prefix: args[0]}
 		keep = !d.Is("RedirectMatch")
 		if !keep {
 			p, caveat, ok = readActionPattern(args[0], status >= "400")

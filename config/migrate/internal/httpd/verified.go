@@ -329,7 +329,7 @@ func (c *converter) rejectRoutedIndexes(s *server, h *host, files rule, from str
 
 // rejectRoutedRootIndex is rejectRoutedIndexes for httpd's built-in DocumentRoot, which is a directory too.
 func (c *converter) rejectRoutedRootIndex(s *server, h *host, sections []*section, actions []rule) {
-	root := rule{match: match{path: "/"}}
+	root := rule{path: "/"}
 	from := ""
 	names := []string{"index.html"}
 	if s.cluster || cmp.Or(h.documents, s.main.documents) != nil ||

@@ -8,7 +8,7 @@ import (
 
 func TestUnionIntersectAndSubtract(t *testing.T) {
 	read := func(text string) (n Set) {
-		for _, f := range strings.Fields(text) {
+		for f := range strings.FieldsSeq(text) {
 			one, ok := Parse(f)
 			if !ok {
 				t.Fatal(f)

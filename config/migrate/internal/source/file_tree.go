@@ -270,10 +270,8 @@ func (t *Tree) ListDir(dir string) []string {
 // search result prove that the original server had no such file.
 func (t *Tree) CanSearch(pattern string) bool {
 	fixed, _, _ := strings.Cut(pattern, "*")
-	for _, p := range t.candidatePaths(path.Dir(fixed + "x")) {
-		if t.exists(p) {
-			return true
-		}
+	if slices.ContainsFunc(t.candidatePaths(path.Dir(fixed+"x")), t.exists) {
+		return true
 	}
 	if isAbsolute(pattern) {
 		return false

@@ -159,11 +159,9 @@ func newRateLimit(r *Rule) *RateLimit {
 		return nil
 	}
 	return &RateLimit{
-		Limit: ratelimit.Limit{
-			ID:       xxhash.Sum64String(fmt.Sprintln(r.describeMatchers(fsm.NoValues), r.When, l)), // the description omits secrets
-			Interval: time.Duration(l.Per) * time.Millisecond / time.Duration(l.Requests),
-			Burst:    cmp.Or(l.Burst, l.Requests),
-		},
+		ID:       xxhash.Sum64String(fmt.Sprintln(r.describeMatchers(fsm.NoValues), r.When, l)), // the description omits secrets
+		Interval: time.Duration(l.Per) * time.Millisecond / time.Duration(l.Requests),
+		Burst:    cmp.Or(l.Burst, l.Requests),
 		Header:   l.Header,
 		Rule:     r.Name(),
 		Exceeded: fmt.Errorf("rate limit of %s exceeded", r.Name()),

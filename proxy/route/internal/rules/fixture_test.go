@@ -23,7 +23,7 @@ func judge(s *Set, f *Request) (r response) {
 	var m Matched
 	s.Match(f, &m)
 	if m.IsAmbiguous() {
-		return response{Verdict: Verdict{Why: reason.EmptySegment, Status: 400}}
+		return response{Why: reason.EmptySegment, Status: 400}
 	}
 	r.Verdict = m.Judge(f.Client, nil, f.HTTPS, f.Certificate)
 	if r.Why == reason.Redirected {

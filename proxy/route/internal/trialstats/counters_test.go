@@ -30,13 +30,13 @@ func TestAttemptsAreCountedByOutcomeAndPace(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			counters := New()
 			for range minUsual {
-				a := Attempt{Key: Key{Version: fsm.OldVersion}}
+				a := Attempt{Version: fsm.OldVersion}
 				counters.StartTiming(&a, false)
 				time.Sleep(100 * time.Millisecond)
 				counters.Record(&a, outcome.Served)
 			}
 			counters = counters.NextStep()
-			a := Attempt{Key: Key{Version: fsm.NewVersion, Address: 1, Session: 2}}
+			a := Attempt{Version: fsm.NewVersion, Address: 1, Session: 2}
 			counters.StartTiming(&a, c.crossesZones)
 			time.Sleep(c.took)
 			counters.Collect()
@@ -62,7 +62,7 @@ func TestDrawnRequestHasNoBucket(t *testing.T) {
 
 func TestNotModifiedIsNoRedirect(t *testing.T) {
 	for status, want := range map[int]float64{200: 0, 301: 1, 304: 0, 307: 1} {
-		counters, a := New(), Attempt{Key: Key{Version: fsm.NewVersion, Drawn: true}}
+		counters, a := New(), Attempt{Version: fsm.NewVersion, Drawn: true}
 		counters.Responded(&a, status)
 		counters.Record(&a, outcome.Served)
 		if got := counters.Collect().New.Drawn; got != (errorrate.Tally{Requests: 1, Redirects: want}) {
@@ -75,8 +75,8 @@ func TestRequestHangsOnlyAfterTheWarmUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counters, worker := New(), new(int)
 		counters.NoteRequest(worker)
-		counters.StartTiming(&Attempt{Key: Key{Version: fsm.OldVersion}}, false)
-		counters.StartTiming(&Attempt{Key: Key{Version: fsm.NewVersion}}, false)
+		counters.StartTiming(&Attempt{Version: fsm.OldVersion}, false)
+		counters.StartTiming(&Attempt{Version: fsm.NewVersion}, false)
 		began := time.Now()
 		for _, c := range []struct {
 			at               time.Duration
@@ -103,7 +103,7 @@ func TestEndedWarmUpExcusesNoRequest(t *testing.T) {
 		counters.NoteRequest(worker)
 		<-time.After(warmUpTime)
 		counters.NoteRequest(worker)
-		counters.StartTiming(&Attempt{Key: Key{Version: fsm.NewVersion}}, false)
+		counters.StartTiming(&Attempt{Version: fsm.NewVersion}, false)
 		<-time.After(MinHang)
 		if got := counters.Collect(); got.Waiting != 0 || got.New.All().Hung != 1 {
 			t.Errorf("%d wait, new %+v", got.Waiting, got.New.All())
@@ -115,7 +115,7 @@ func TestOldVersionHasSlowRequestsBeforeTheFirstCollection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counters := New()
 		for _, took := range append(make([]time.Duration, minUsual), time.Second) {
-			a := Attempt{Key: Key{Version: fsm.OldVersion, Drawn: true}}
+			a := Attempt{Version: fsm.OldVersion, Drawn: true}
 			counters.StartTiming(&a, false)
 			<-time.After(took)
 			counters.Record(&a, outcome.Served)
@@ -135,7 +135,7 @@ func TestWorkerWithoutRequestsIsNotCold(t *testing.T) {
 // timeRequests records n successive requests, each of which receives the status after the given virtual time.
 func timeRequests(c *Counters, n int, v fsm.Version, took time.Duration, status int) {
 	for range n {
-		a := Attempt{Key: Key{Version: v, Drawn: true}}
+		a := Attempt{Version: v, Drawn: true}
 		c.StartTiming(&a, false)
 		time.Sleep(took)
 		c.Responded(&a, status)
@@ -182,7 +182,7 @@ func TestRequestWithoutASlotLeavesTheOthersTimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counters := New()
 		for range watchSlots {
-			counters.StartTiming(&Attempt{Key: Key{Version: fsm.NewVersion, Drawn: true}}, false)
+			counters.StartTiming(&Attempt{Version: fsm.NewVersion, Drawn: true}, false)
 		}
 		timeRequests(counters, 1, fsm.NewVersion, MinHang, 200)
 		want := errorrate.Tally{Requests: watchSlots + 1, Slow: watchSlots, Hung: watchSlots}
@@ -208,7 +208,7 @@ func TestLongestWaitIsThatOfAnUndecidedRequestOfTheNewVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counters := New()
 		start := func(v fsm.Version) *Attempt {
-			a := &Attempt{Key: Key{Version: v}}
+			a := &Attempt{Version: v}
 			counters.StartTiming(a, false)
 			time.Sleep(time.Second)
 			return a

@@ -27,7 +27,7 @@ func FuzzParsePath(f *testing.F) {
 			}
 			return
 		}
-		for _, s := range strings.Split(p.Match, "/") {
+		for s := range strings.SplitSeq(p.Match, "/") {
 			if s == "." || s == ".." {
 				t.Fatalf("%q is matched as %q", target, p.Match)
 			}

@@ -45,7 +45,7 @@ func TestPollNamesWhyTheValueIsNotVisible(t *testing.T) {
 	for want, replies := range map[string][]reply{
 		"know no address":             nil,
 		"responded without authority": {{server: server, response: new(dns.Msg)}},
-		"responded with no TXT":       {{server: server, response: &dns.Msg{MsgHdr: dns.MsgHdr{Authoritative: true}}}},
+		"responded with no TXT":       {{server: server, response: &dns.Msg{Authoritative: true}}},
 	} {
 		check := propagationCheck{value: "v", silentPolls: map[string]int{}}
 		wantError(t, check.judge(replies), want)

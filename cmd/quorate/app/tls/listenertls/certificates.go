@@ -121,7 +121,7 @@ func (c *Certificates) loadNew(files tlsFiles) error {
 		if c.pairs[k] != nil {
 			continue
 		}
-		p := &keyPair{Files: filewatch.Files{Names: []string{k.CertFile, k.KeyFile, k.ChainFile, k.KeyPasswordFile}}, source: k}
+		p := &keyPair{Names: []string{k.CertFile, k.KeyFile, k.ChainFile, k.KeyPasswordFile}, source: k}
 		p.HasChanged(false)
 		if _, err := p.load(); err != nil {
 			return err
@@ -129,7 +129,7 @@ func (c *Certificates) loadNew(files tlsFiles) error {
 		c.pairs[k] = p
 	}
 	if files.verifiesClients() && c.clientTrusts[files.clients] == nil {
-		a := &clientTrust{Files: filewatch.Files{Names: files.clients.Files()}, source: files.clients}
+		a := &clientTrust{Names: files.clients.Files(), source: files.clients}
 		a.HasChanged(false)
 		if _, err := a.load(); err != nil {
 			return err

@@ -11,8 +11,8 @@ import (
 func TestRecordWithoutABalancerHasThoseOfItsRegisteredWorkers(t *testing.T) {
 	s := &snapshot{byName: map[string]*api.Worker{"stage-1": {Balancer: "staging"}, "prod-1": {Balancer: "production"}}}
 	all := []api.RollWorker{{Route: "stage-1"}, {Route: "prod-1"}, {Route: "absent"}}
-	recorded := api.Roll{Workers: all}
-	recorded.Balancer = "staging"
+	recorded := api.Roll{Workers: all,
+		Balancer: "staging"}
 	for name, c := range map[string]struct {
 		record api.Roll
 		want   []string

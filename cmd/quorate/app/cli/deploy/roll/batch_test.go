@@ -92,7 +92,7 @@ func TestDeploymentClaimsOnlyADrainThatMayHaveBeenApplied(t *testing.T) {
 	} {
 		runTraced(t, name, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			c.errs["drain w1"] = test.err
-			w := &worker{RollWorker: api.RollWorker{Route: "w1"}, reason: test.before}
+			w := &worker{Route: "w1", reason: test.before}
 			if err := d.withdraw(t.Context(), w, Change{DryRun: test.isDryRun}); err != test.err || w.reason != test.want {
 				t.Errorf("got %v and the reason %q", err, w.reason)
 			}

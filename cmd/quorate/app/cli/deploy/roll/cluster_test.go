@@ -79,8 +79,8 @@ func (c *fakeCluster) afterUpdate(name string, d time.Duration, change func()) {
 
 // deployment returns a deployment with the defaults of the command.
 func (c *fakeCluster) deployment() *Deployment {
-	return &Deployment{Cluster: c, Output: c, Options: Options{Application: appid.Parse("/shop"), Parallel: 1, Keep: 1,
-		Timeout: 5 * time.Minute, Settle: 15 * time.Second, Observe: time.Minute, DoubtTimeout: 30 * time.Minute},
+	return &Deployment{Cluster: c, Output: c, Application: appid.Parse("/shop"), Parallel: 1, Keep: 1,
+		Timeout: 5 * time.Minute, Settle: 15 * time.Second, Observe: time.Minute, DoubtTimeout: 30 * time.Minute,
 		Invocation: Invocation{ClientFlags: []string{"--addr", "lb1"}, Script: []string{"deploy"}}}
 }
 

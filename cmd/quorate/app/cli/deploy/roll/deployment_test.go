@@ -199,7 +199,7 @@ func TestReleaseAbandonsAStoppedRun(t *testing.T) {
 func TestRunBetweenTwoWorkersIsNotReplacedUntilItHasGoneSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFakeCluster("w1", "w2")
-		c.rolls.Rolls = []api.Roll{{RollPlan: api.RollPlan{RollKey: api.RollKey{Context: "/shop", Run: 1}}, Since: time.Now(),
+		c.rolls.Rolls = []api.Roll{{Context: "/shop", Run: 1, Since: time.Now(),
 			Workers: []api.RollWorker{{Route: "w1", Stage: api.RollUpdated}, {Route: "w2", Stage: api.RollPending}}}}
 		c.want(t, c.run(t, nil), "another run is in progress, or was interrupted: 1 of 2 workers updated", "", "")
 		<-time.After(silenceLimit)

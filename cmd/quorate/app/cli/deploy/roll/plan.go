@@ -209,7 +209,7 @@ func (d *Deployment) findHosts(s *snapshot) map[string]bool {
 }
 
 func (d *Deployment) newWorker(x *api.Worker, stage string) *worker {
-	return &worker{RollWorker: api.RollWorker{Route: x.Route, Host: strings.Trim(x.Host, "[]"), Port: x.Port, Alias: d.aliasOn(x), Stage: stage}}
+	return &worker{Route: x.Route, Host: strings.Trim(x.Host, "[]"), Port: x.Port, Alias: d.aliasOn(x), Stage: stage}
 }
 
 // aliasOn returns the alias that tells the application from others at the same path of w, or "".

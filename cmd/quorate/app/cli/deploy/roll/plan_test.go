@@ -148,7 +148,7 @@ func TestPathAloneSelectsSeveralSitesOnlyIfHostsAreIgnored(t *testing.T) {
 		}
 	})
 	for selector, want := range map[string]int{"/shop": 2, "a.example/shop": 1} {
-		d := Deployment{Options: Options{Application: appid.Parse(selector)}}
+		d := Deployment{Application: appid.Parse(selector)}
 		if got, err := d.selectFrom(newSnapshot(api.Workers{AnyHost: true, Workers: workers})); err != nil || len(got) != want {
 			t.Errorf("%s selects %d workers, want %d: %v", selector, len(got), want, err)
 		}
@@ -176,7 +176,7 @@ func TestAliasIsNeededOnlyToTellSitesApart(t *testing.T) {
 		{"b.example/shop", "", ""},
 		{"/shop", "a.example b.example", ""},
 	} {
-		d := Deployment{Options: Options{Application: appid.Parse(test.selector)}}
+		d := Deployment{Application: appid.Parse(test.selector)}
 		if got := d.aliasOn(&api.Worker{Route: "w1", Contexts: shopsAt(strings.Fields(test.hosts)...)}); got != test.want {
 			t.Errorf("%+v: got %q", test, got)
 		}
@@ -197,7 +197,7 @@ func TestDifferentSelectorsCanMeanTheSameApplication(t *testing.T) {
 		{"a.example/shop", "b.example/shop", "absent", false},
 		{"/shop", "/blog", "absent", false},
 	} {
-		d := Deployment{Options: Options{Application: appid.Parse(test.own)}}
+		d := Deployment{Application: appid.Parse(test.own)}
 		if got := d.isSameApplication(appid.Parse(test.other), test.worker, s); got != test.want {
 			t.Errorf("%+v: got %t", test, got)
 		}

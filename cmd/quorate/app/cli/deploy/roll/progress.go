@@ -172,8 +172,8 @@ func recordsOf(workers []*worker) []api.RollWorkerRequest {
 }
 
 func (d *Deployment) startRequest() api.RollStartRequest {
-	q := api.RollStartRequest{RollPlan: api.RollPlan{RollKey: d.key(), Script: d.Script, Artifacts: d.Artifacts, OnlyContext: d.OnlyContext, Domain: d.Domain,
-		Explicit: d.Workers != nil, SkipJudgement: d.SkipJudgement, Balancer: d.source, ToBalancer: d.ToBalancer}, Workers: recordsOf(d.all())}
+	q := api.RollStartRequest{RollKey: d.key(), Script: d.Script, Artifacts: d.Artifacts, OnlyContext: d.OnlyContext, Domain: d.Domain,
+		Explicit: d.Workers != nil, SkipJudgement: d.SkipJudgement, Balancer: d.source, ToBalancer: d.ToBalancer, Workers: recordsOf(d.all())}
 	if d.earlier != nil {
 		q.Replaces = d.earlier.Run
 	}

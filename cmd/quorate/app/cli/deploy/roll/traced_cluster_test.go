@@ -58,7 +58,7 @@ func (c *tracedCluster) wantOutput(t *testing.T, lines ...string) {
 
 // record stores an earlier run, in which the workers have reached the given stages.
 func (c *tracedCluster) record(stages ...string) *api.Roll {
-	r := api.Roll{RollPlan: api.RollPlan{RollKey: api.RollKey{Context: "/shop", Run: 7}}, Since: time.Now()}
+	r := api.Roll{Context: "/shop", Run: 7, Since: time.Now()}
 	for i, stage := range stages {
 		r.Workers = append(r.Workers, api.RollWorker{Route: fmt.Sprint("w", i+1), Stage: stage})
 	}
