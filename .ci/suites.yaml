@@ -175,10 +175,7 @@ changes:
     paths:
       - fsm
       - proxy/route
-      - cmd/quorate/app/cli/drain*
-      - cmd/quorate/app/cli/hold*
       - cmd/quorate/app/cli/restore*
-      - cmd/quorate/app/cli/*roll*
       - cmd/quorate/app/cli/deploy
       - admin/control/*.go
       - admin/control/rollout
@@ -187,7 +184,7 @@ changes:
       - internal/sessioncount
     suites: [test-e2e, check-deployments]
   - subject: Rollouts or workers roll
-    paths: [admin/control/rollout, cmd/quorate/app/cli/deploy, 'cmd/quorate/app/cli/*roll*', deploy/ansible]
+    paths: [admin/control/rollout, cmd/quorate/app/cli/deploy, deploy/ansible]
     suites: [check-interop, check-agent]
   - subject: Code that visits every worker or rule
     paths: [fsm, mcmp/*.go, proxy/route, admin, admin/control/status/clusterstatus, admin/control/status/clustertraffic, admin/control/status/stateview, admin/control/status/statusmetrics]

@@ -17,10 +17,12 @@ import (
 	"github.com/quorate/quorate/admin/control/history/historytest"
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/admin/control/status/stateview"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -56,10 +58,10 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 			list.Workers[0].Reachable = map[string]bool{"lb1": true}
 			answer = list
 		case path == api.ResolveSelector.Path:
-			resolveUndeclared(w, r)
+			clitest.ResolveUndeclared(w, r)
 			return
 		case path == api.GetStatus.Path:
-			respond(w, r, http.StatusNotFound)
+			clitest.Respond(w, r, http.StatusNotFound)
 			return
 		case strings.HasPrefix(path, "/api/v1/contexts/"):
 			answer = api.Drain{Context: "/shop", Idle: 90}
@@ -200,7 +202,7 @@ func TestDrainedWorkerMayStop(t *testing.T) {
 		"Do not stop the worker yet: lb2 may still send requests to it.":              {Hold: drain, Unconfirmed: []string{"lb2"}, Idle: 100},
 		"Idle for 20s. After 1m the worker is considered drained and can be stopped.": {Hold: drain, Idle: 20},
 	} {
-		if got := workerStopAdvice(now); got != want {
+		if got := view.WorkerStopAdvice(now); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
@@ -235,7 +237,7 @@ func TestEventsShowAliasOfHold(t *testing.T) {
 		{api.Event{Op: "HOLD", Context: "/shop", Detail: `"new version"`}, `"new version"`},
 		{api.Event{Op: "ENABLE", Route: "w1", Context: "/shop", Alias: "localhost", Detail: "localhost"}, "localhost"},
 	} {
-		if got := detailOf(&c.e); got != c.want {
+		if got := view.DetailOf(&c.e); got != c.want {
 			t.Errorf("%+v: %s, want %s", c.e, got, c.want)
 		}
 	}

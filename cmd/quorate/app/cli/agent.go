@@ -18,7 +18,13 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"github.com/quorate/quorate/cmd/quorate/app/agent"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/client"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
@@ -26,19 +32,18 @@ import (
 	"github.com/quorate/quorate/internal/textfile"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/internal/workertoken"
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 )
 
 const defaultAgentAlias = "localhost"
 
-func agentCommand(g *globals) *cobra.Command {
-	a := agent.Config{Credentials: g.agentCredentials}
-	copyTo := ""
+func agentCommand(g *cmdutil.Globals) *cobra.Command {
+	var copyTo string
+	var tokenFile string // the agent sends this token in MCMP URLs, so it must never be g.TokenFile
+	a := agent.Config{Credentials: func() (string, *tls.Config, error) { return agentCredentials(g, tokenFile) }}
 	c := &cobra.Command{
 		Use:     "agent --mcmp ADDR,... --port PORT [flags] [-- COMMAND...]",
 		Short:   "Register and drain a server that has no mod_cluster client",
-		GroupID: groupStart,
+		GroupID: cmdutil.GroupStart,
 		Long: `The agent runs COMMAND, registers it as a worker when it is ready, and withdraws
 it while it is not. On SIGTERM or Ctrl-C, it drains the worker and only then
 stops COMMAND. A second signal skips the drain, and a third kills COMMAND. The
@@ -54,19 +59,19 @@ Each flag has an environment variable, such as QUORATE_AGENT_STOP_TIMEOUT for
   quorate agent --mcmp lb1,lb2,lb3 --port 1883 --scheme tcp --balancer mqtt`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
-				return usageError{fmt.Errorf("agent: unexpected argument %q: put -- before the command, and separate list items with commas", args[0])}
+				return exit.Usagef("agent: unexpected argument %q: put -- before the command, and separate list items with commas", args[0])
 			}
 			a.Command = args
 			err := setFlagsFromEnv(cmd.LocalNonPersistentFlags(), "QUORATE_AGENT_")
 			if err == nil && copyTo != "" {
 				return copyExecutable(copyTo)
 			} else if err == nil {
-				err = g.completeAgent(&a)
+				err = completeAgent(g, &a)
 			}
 			if err != nil {
-				return usageError{fmt.Errorf("agent: %w", err)}
+				return exit.Usagef("agent: %w", err)
 			}
-			return g.runAgent(cmd.Context(), a)
+			return runAgent(cmd.Context(), g, a)
 		},
 	}
 	f := c.Flags()
@@ -87,9 +92,9 @@ Each flag has an environment variable, such as QUORATE_AGENT_STOP_TIMEOUT for
 	f.DurationVar(&a.StatusInterval, "status-interval", 5*time.Second, "time between reports of the load factor")
 	f.DurationVar(&a.Idle, "idle", 0, "before stopping, serve existing sessions until there has been no request for this time")
 	f.DurationVar(&a.StopTimeout, "stop-timeout", 25*time.Second, "maximum duration of the drain, including --idle")
-	f.StringVar(&g.workerTokenFile, "token-file", "", "`FILE` that contains a token from mcmp.tokens_file")
+	f.StringVar(&tokenFile, "token-file", "", "`FILE` that contains a token from mcmp.tokens_file")
 	f.StringVar(&copyTo, "copy-to", "", "only copy this binary to `FILE`, for an init container")
-	g.addTLSFlags(f)
+	g.AddTLSFlags(f)
 	return c
 }
 
@@ -107,7 +112,7 @@ func setFlagsFromEnv(flags *pflag.FlagSet, prefix string) (err error) {
 }
 
 // completeAgent validates the flags, and fills in the defaults that depend on other flags.
-func (g *globals) completeAgent(a *agent.Config) error {
+func completeAgent(g *cmdutil.Globals, a *agent.Config) error {
 	fixed, err := strconv.Atoi(a.Load)
 	isFixed := err == nil
 	if a.Ready == "grpc" {
@@ -161,11 +166,11 @@ func (g *globals) completeAgent(a *agent.Config) error {
 	if err := normalizeAgentWorker(a); err != nil {
 		return err
 	}
-	if _, _, err := g.agentCredentials(); err != nil {
+	if _, _, err := a.Credentials(); err != nil {
 		return err
 	}
 	for i, address := range a.Replicas {
-		if address = strings.TrimSpace(address); !strings.Contains(address, "://") && g.caFile+g.certFile != "" {
+		if address = strings.TrimSpace(address); !strings.Contains(address, "://") && g.CAFile+g.CertFile != "" {
 			address = "https://" + address
 		} else if !strings.Contains(address, "://") {
 			address = "http://" + address
@@ -176,7 +181,7 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		} else if u.User != nil || strings.Trim(u.Path, "/")+u.RawQuery != "" {
 			return fmt.Errorf("--mcmp: %s must have no path or credentials; a token belongs in --token-file", u.Host)
 		}
-		a.Replicas[i] = u.Scheme + "://" + net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultMCMPPort))
+		a.Replicas[i] = u.Scheme + "://" + net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), cmdutil.DefaultMCMPPort))
 	}
 	return nil
 }
@@ -229,48 +234,48 @@ func isPage(s, scheme string) bool {
 		return false
 	}
 	isHTTP := u.Scheme == "http" || u.Scheme == "https"
-	return isHTTP && u.Hostname() != "" && validPort(u.Port())
+	return isHTTP && u.Hostname() != "" && client.ValidPort(u.Port())
 }
 
 // agentCredentials implements agent.Config.Credentials. It uses the first token, so that it also accepts
 // a copy of mcmp.tokens_file.
-func (g *globals) agentCredentials() (token string, conf *tls.Config, err error) {
-	if conf, _, err = g.clientTLS(); err != nil || g.workerTokenFile == "" {
+func agentCredentials(g *cmdutil.Globals, tokenFile string) (token string, conf *tls.Config, err error) {
+	if conf, _, err = g.ClientTLS(); err != nil || tokenFile == "" {
 		return "", conf, err
 	}
-	text, err := textfile.Text(g.workerTokenFile)
+	text, err := textfile.Text(tokenFile)
 	if err != nil {
 		return "", nil, fmt.Errorf("--token-file: %w", err)
 	}
 	for n, written := range textfile.Lines(text) {
 		line, err := workertoken.Parse(written)
 		if err != nil {
-			return "", nil, fmt.Errorf("--token-file: %s:%d: %w", g.workerTokenFile, n, err)
+			return "", nil, fmt.Errorf("--token-file: %s:%d: %w", tokenFile, n, err)
 		}
 		if strings.ContainsFunc(line.Token, func(r rune) bool { return r <= ' ' || r > '~' || r == '/' || r == '?' }) {
-			return "", nil, fmt.Errorf("--token-file: %s:%d: must be a token without spaces, / or ?", g.workerTokenFile, n)
+			return "", nil, fmt.Errorf("--token-file: %s:%d: must be a token without spaces, / or ?", tokenFile, n)
 		}
 		return line.Token, conf, nil
 	}
-	return "", nil, fmt.Errorf("--token-file: %s contains no token", g.workerTokenFile)
+	return "", nil, fmt.Errorf("--token-file: %s contains no token", tokenFile)
 }
 
-func (g *globals) runAgent(ctx context.Context, a agent.Config) error {
+func runAgent(ctx context.Context, g *cmdutil.Globals, a agent.Config) error {
 	stops := make(chan os.Signal, 3)
 	signal.Notify(stops, os.Interrupt, syscall.SIGTERM)
-	if textfmt.IsTerminal(g.stderr) && !signal.Ignored(syscall.SIGHUP) {
+	if textfmt.IsTerminal(g.Stderr) && !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(stops, syscall.SIGHUP)
 	}
 	defer signal.Stop(stops)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // Ctrl-C can end the reader of the log before the drain
 	a.Stops = stops
-	a.Log = slog.New(slog.NewTextHandler(g.stderr, nil)).With("agent", a.Name)
+	a.Log = slog.New(slog.NewTextHandler(g.Stderr, nil)).With("agent", a.Name)
 	a.Supervisor = hostenv.OpenSupervisor(a.Log)
 	status, err := agent.Run(ctx, a)
 	if err != nil {
-		return usageError{fmt.Errorf("agent: cannot start the command: %w", err)}
+		return exit.Usagef("agent: cannot start the command: %w", err)
 	} else if status != 0 {
-		return exitCodeError(status)
+		return exit.Code(status)
 	}
 	return nil
 }

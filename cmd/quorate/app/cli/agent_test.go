@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/agent"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 func TestAgentErrorsNameTheFlag(t *testing.T) {
@@ -67,16 +69,16 @@ func TestAgentUsesTheFirstTokenOfItsFile(t *testing.T) {
 		"a?b":                      invalid,
 		"größe":                    invalid,
 	} {
-		g := &globals{}
-		g.workerTokenFile = filepath.Join(t.TempDir(), "token")
-		if err := os.WriteFile(g.workerTokenFile, []byte(content), 0o600); err != nil {
+		g := &cmdutil.Globals{}
+		file := filepath.Join(t.TempDir(), "token")
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got, _, err := g.agentCredentials()
+		got, _, err := agentCredentials(g, file)
 		if err != nil {
 			got = err.Error()
 		}
-		wantText(t, got, want)
+		clitest.WantText(t, got, want)
 	}
 }
 

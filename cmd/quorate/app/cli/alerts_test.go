@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 )
 
 func TestAlertsReferToExistingCommands(t *testing.T) {
@@ -12,7 +14,7 @@ func TestAlertsReferToExistingCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root := rootCommand(&globals{stdout: new(strings.Builder), stderr: new(strings.Builder)})
+	root := rootCommand(&cmdutil.Globals{Stdout: new(strings.Builder), Stderr: new(strings.Builder)})
 	told := regexp.MustCompile("`quorate ([^`]+)`").FindAllSubmatch(text, -1)
 	for _, m := range told {
 		c, rest, err := root.Find(strings.Fields(string(m[1])))

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"
@@ -263,7 +264,7 @@ func (m *availabilityModel) ask(state *fsm.State, here, there []string) map[stri
 		"why":         explanation.Candidates(0)[1].Reason == "accepts new sessions",
 		"metric":      self.table.ObstaclesOn(state, state.Node("b")).AnyAvailable(state.Node("b")),
 		"workers":     list.Workers[1].Usable,
-		"contexts":    applicationsOf(list.Workers)[0].Workers[1].Usable,
+		"contexts":    view.ApplicationsOf(list.Workers)[0].Workers[1].Usable,
 		"console":     strings.Contains(page, `<td class="whole">accepts new sessions`),
 		"min_workers": len(list.Shortages) == 0,
 		"keep":        drainOfA == http.StatusOK,

@@ -2,25 +2,19 @@ package cli
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/client"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
-
-// stateTimeout is the timeout for requests that transfer the whole state or thousands of rules.
-const stateTimeout = time.Minute
 
 // backupSummary describes the contents of a backup.
 type backupSummary struct {
@@ -52,59 +46,43 @@ func (c backupSummary) String() string {
 		textfmt.Plural(c.Holds, "hold", "holds"), textfmt.Size(int64(c.Bytes)))
 }
 
-func backupCommand(g *globals) *cobra.Command {
+func backupCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "backup FILE",
 		Short:   "Save the cluster state to a file",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Long: `The backup contains the workers, contexts, holds and shared settings, but not
 the cluster membership. It is verified before it overwrites an existing file.`,
 		Example: `  quorate backup state.qb
   quorate backup /var/backups/quorate/$(date +%F).qb`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			g.client.http.Timeout = stateTimeout
-			b, age, err := g.client.fetchBackup(cmd.Context())
+			g.Client.HTTP.Timeout = client.StateTimeout
+			b, age, err := g.Client.FetchBackup(cmd.Context())
 			if err != nil {
 				return fmt.Errorf("backup: %w", err)
 			}
 			applied, err := raftnode.ReadApplied(bytes.NewReader(b))
 			if err != nil {
-				return fmt.Errorf("backup: %s: %w", g.client.addr, err)
+				return fmt.Errorf("backup: %s: %w", g.Client.Addr, err)
 			}
 			if err := fsutil.WriteAtomically(args[0], b); err != nil {
-				return fmt.Errorf("backup: %w", withMkdirHint(err, args[0]))
+				return fmt.Errorf("backup: %w", cmdutil.WithMkdirHint(err, args[0]))
 			}
 			has := summarizeBackup(applied, len(b))
 			if len(b) > api.MaxBackupBytes {
-				g.printWarning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
+				g.PrintWarning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
 			}
 			if age > 0 {
-				fmt.Fprintf(g.stderr, "quorate: warning: no quorum: the backup contains the state that %s had %s ago\n", g.client.addr, textfmt.Duration(age))
+				fmt.Fprintf(g.Stderr, "quorate: warning: no quorum: the backup contains the state that %s had %s ago\n", g.Client.Addr, textfmt.Duration(age))
 			}
-			if g.output == "json" {
-				return json.NewEncoder(g.stdout).Encode(has)
+			if g.Format == "json" {
+				return json.NewEncoder(g.Stdout).Encode(has)
 			}
-			fmt.Fprintf(g.stdout, "%s: %s\n", args[0], has)
+			fmt.Fprintf(g.Stdout, "%s: %s\n", args[0], has)
 			return nil
 		},
 	}
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
-}
-
-// fetchBackup downloads the cluster state. The returned age is an upper bound on how stale the
-// state is, or 0 if a quorum confirmed that the state is current.
-func (c *apiClient) fetchBackup(ctx context.Context) (b []byte, age time.Duration, err error) {
-	request := api.GetBackup.Request(endpoint.None{})
-	resp, err := c.sendRequest(ctx, request)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer resp.Body.Close()
-	if b, err = io.ReadAll(resp.Body); err == nil && resp.StatusCode != http.StatusOK {
-		err = c.statusError(request, resp.StatusCode, b)
-	}
-	seconds, _ := strconv.Atoi(resp.Header.Get("Age")) // a missing header means 0
-	return b, time.Duration(seconds) * time.Second, err
 }

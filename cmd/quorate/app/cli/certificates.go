@@ -12,36 +12,37 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func certificatesCommand(g *globals) *cobra.Command {
+func certificatesCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "certificates",
 		Short: "List the TLS certificates and their expiry, or renew one",
 		Long: `The list has the cluster's ACME certificates with their last errors, and the
 certificates that the queried replica has loaded from files.`,
-		GroupID: groupInspect,
+		GroupID: cmdutil.GroupInspect,
 		Example: "  quorate certificates\n  quorate certificates renew shop.example.org",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, _, err := fetchStatus(cmd.Context(), g, 0)
 			switch {
 			case err != nil:
-			case g.output == "json":
-				err = json.NewEncoder(g.stdout).Encode(api.Certificates{Certificates: append([]api.Certificate{}, s.Certificates...)})
+			case g.Format == "json":
+				err = json.NewEncoder(g.Stdout).Encode(api.Certificates{Certificates: append([]api.Certificate{}, s.Certificates...)})
 			case len(s.Certificates) == 0:
-				fmt.Fprintln(g.stdout, "No certificates. Set shared.acme.hosts, or cert_file on a listener.")
+				fmt.Fprintln(g.Stdout, "No certificates. Set shared.acme.hosts, or cert_file on a listener.")
 			default:
-				printCertificates(g.stdout, s.Certificates, time.Now())
-				printCertificateErrors(g.stdout, s.Certificates, s.Problems)
+				printCertificates(g.Stdout, s.Certificates, time.Now())
+				printCertificateErrors(g.Stdout, s.Certificates, s.Problems)
 			}
 			return err
 		},
 	}
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	c.AddCommand(renewCertificateCommand(g), rotateAccountKeyCommand(g))
 	return c
 }
@@ -94,7 +95,7 @@ func printACMESummary(w io.Writer, all []api.Certificate, now time.Time) {
 	}
 }
 
-func renewCertificateCommand(g *globals) *cobra.Command {
+func renewCertificateCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "renew HOST",
 		Short: "Order a new ACME certificate for a host now",
@@ -107,11 +108,11 @@ Each order counts against the CA's rate limits.`,
 				"Ordering a certificate for "+args[0]+".\nRun `quorate certificates` to see the result.")
 		},
 	}
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
-func rotateAccountKeyCommand(g *globals) *cobra.Command {
+func rotateAccountKeyCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rotate-account-key",
 		Short: "Replace the private key of the ACME account",
@@ -124,15 +125,15 @@ certificates and their keys stay the same.`,
 				"Replacing the key of the ACME account.\nRun `quorate events` to see the result.")
 		},
 	}
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
 // requestACMEWork posts a request that the leader carries out later, and prints the confirmation.
-func requestACMEWork(cmd *cobra.Command, g *globals, request endpoint.Request, confirmation string) error {
-	raw, err := g.client.Do(cmd.Context(), request)
+func requestACMEWork(cmd *cobra.Command, g *cmdutil.Globals, request endpoint.Request, confirmation string) error {
+	raw, err := g.Client.Do(cmd.Context(), request)
 	if err != nil {
 		return fmt.Errorf("certificates %s: %w", cmd.Name(), err)
 	}
-	return g.printResult(raw, "%s", confirmation)
+	return g.PrintResult(raw, "%s", confirmation)
 }

@@ -11,15 +11,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/internal/childproc"
 	"github.com/quorate/quorate/raftnode"
-	"github.com/spf13/cobra"
 )
 
 // checkLogCommand returns the hidden command that a replica runs before it opens a Raft log that
 // was not closed cleanly. The check needs a separate process, because bbolt can crash on a corrupt
 // file.
-func checkLogCommand(g *globals) *cobra.Command {
+func checkLogCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "check-log FILE",
 		Short:   "Check the Raft log of a stopped replica for corruption",
@@ -31,8 +34,8 @@ func checkLogCommand(g *globals) *cobra.Command {
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		err := raftnode.CheckLogAlone(args[0], *thorough)
 		if errors.Is(err, raftnode.ErrDamaged) {
-			fmt.Fprintln(g.stdout, err)
-			return exitCodeError(3)
+			fmt.Fprintln(g.Stdout, err)
+			return exit.Code(3)
 		}
 		return err
 	}

@@ -2,58 +2,14 @@ package cli
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
-	"github.com/quorate/quorate/internal/textfmt"
 )
-
-func TestErrorResponsesGetACodeAndAHint(t *testing.T) {
-	for _, test := range []struct {
-		status      int
-		body, token string
-		code        endpoint.Code
-		hint        string
-	}{
-		{409, `{"code": "settings_changed", "detail": "other words"}`, "", endpoint.SettingsChanged, ""},
-		{404, `{"code": "not_found", "detail": "no endpoint has the path", "hint": "Look again"}`, "", endpoint.NotFound, "Look again"},
-		{401, `{"code": "token_unverified", "detail": "not ready"}`, "t", endpoint.TokenUnverified, "Try again when"},
-		{401, `{"code": "unauthorized", "detail": "no"}`, "t", endpoint.Unauthorized, "Provide a different token"},
-		{401, `{"code": "unauthorized", "detail": "no"}`, "", endpoint.Unauthorized, "Provide a token"},
-		{404, `{"code": "unknown_endpoint", "detail": "no endpoint has the path /x"}`, "", endpoint.UnknownEndpoint, "older version"},
-		{400, `{"code": "unknown_parameter", "detail": "unknown query parameter x"}`, "", endpoint.UnknownParameter, "older version"},
-		{409, `{"detail": "an unsupported release sends no code"}`, "", "", "older version"},
-	} {
-		c := &apiClient{token: test.token}
-		err := c.statusError(api.GetStatus.Request(api.AtRequest{}), test.status, []byte(test.body))
-		hinted, _ := errors.AsType[textfmt.Hinted](err)
-		hintMatches := strings.Contains(hinted.Hint, test.hint) && (hinted.Hint == "") == (test.hint == "")
-		if endpoint.CodeOf(err) != test.code || statusCodeOf(err) != test.status || !hintMatches {
-			t.Errorf("%s: code %q, status %d, hint %q", test.body, endpoint.CodeOf(err), statusCodeOf(err), hinted.Hint)
-		}
-	}
-}
-
-func TestResponsesOfOtherServersGetAHint(t *testing.T) {
-	c := &apiClient{addr: "lb1:7302", base: "http://lb1:7302"}
-	for body, want := range map[string]string{
-		"<html>Bad Request</html>":                        hintAdminPort,
-		`{"error": "bad"}`:                                hintAdminPort,
-		"Client sent an HTTP request to an HTTPS server.": "--addr https://lb1:7302",
-	} {
-		err := c.statusError(api.GetStatus.Request(api.AtRequest{}), http.StatusBadRequest, []byte(body))
-		if hinted, _ := errors.AsType[textfmt.Hinted](err); !strings.Contains(hinted.Hint, want) {
-			t.Errorf("%s: %v, hint %q", body, err, hinted.Hint)
-		}
-	}
-}
 
 func TestStatusWaitRetriesOnlyAnUnverifiedToken(t *testing.T) {
 	for code, want := range map[endpoint.Code]int{endpoint.TokenUnverified: 0, endpoint.Unauthorized: 1} {
@@ -68,23 +24,5 @@ func TestStatusWaitRetriesOnlyAnUnverifiedToken(t *testing.T) {
 		}))
 		t.Cleanup(replica.Close)
 		runOffline("status --wait 1m --addr "+replica.URL).want(t, want)
-	}
-}
-
-func TestErrorsOfOtherServersAreNotMisread(t *testing.T) {
-	closed := httptest.NewServer(nil)
-	closed.Close()
-	for _, c := range []struct {
-		base       string
-		status     int
-		body, want string
-	}{
-		{closed.URL, 400, "use HTTPS", "lb1 requires TLS"},
-		{"https://lb1", 400, "use HTTPS", "lb1/x: 400 Bad Request"},
-		{"http://lb1", 403, "use HTTPS", "lb1/x: 403 Forbidden"},
-		{"http://lb1", 403, `{"detail": "no", "code": 7}`, "lb1/x: 403 Forbidden"},
-	} {
-		client := apiClient{addr: "lb1", base: c.base}
-		wantText(t, client.statusError(endpoint.Request{Target: "/x"}, c.status, []byte(c.body)), c.want)
 	}
 }

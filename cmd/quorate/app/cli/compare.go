@@ -11,18 +11,21 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/quorate/quorate/admin/control/sharedsettings"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/cmd/quorate/app/compare"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 // comparison holds the flags of `quorate compare`.
 type comparison struct {
-	*globals
+	*cmdutil.Globals
 	compare.Options
 	input                     httpdFlags
 	oldURL, newURL, logFormat string
@@ -34,12 +37,12 @@ type comparison struct {
 	maxRequests               int
 }
 
-func compareCommand(g *globals) *cobra.Command {
-	x := &comparison{globals: g}
+func compareCommand(g *cmdutil.Globals) *cobra.Command {
+	x := &comparison{Globals: g}
 	c := &cobra.Command{
 		Use:     "compare",
 		Short:   "Compare the responses of the old and the new proxy",
-		GroupID: groupStart,
+		GroupID: cmdutil.GroupStart,
 		Long: `Sends the same GET and HEAD requests to both proxies, and reports differences in
 status, redirect target, security and caching headers, and media type. The
 requests come from access logs, an httpd configuration, or both. The exit code
@@ -54,9 +57,9 @@ Remove log lines for GET requests that change data.`,
   quorate compare --old http://a --new http://b --log log.gz --host shop.example
   quorate compare --old http://a --new http://b --log - --config quorate.yaml`,
 		Args: cobra.NoArgs,
-		RunE: interruptibleCommand(func(cmd *cobra.Command, _ []string) error {
+		RunE: cmdutil.InterruptibleCommand(func(cmd *cobra.Command, _ []string) error {
 			if err := x.checkFlags(); err != nil {
-				return usageError{err}
+				return exit.Usage(err)
 			}
 			report, err := x.run(cmd.Context())
 			if errors.Is(err, context.Canceled) {
@@ -68,9 +71,9 @@ Remove log lines for GET requests that change data.`,
 			case err != nil:
 				return localconfig.Error{Err: err} // exit code 1 is reserved for differences
 			case report.Different > 0:
-				return exitCodeError(1)
+				return exit.Code(1)
 			case report.Failed > 0:
-				return exitCodeError(2)
+				return exit.Code(2)
 			}
 			return nil
 		}),
@@ -84,24 +87,24 @@ Remove log lines for GET requests that change data.`,
 	f.StringArrayVar(&x.hosts, "host", nil, "host `NAME` for requests that have none (repeatable; default: the host of --old)")
 	f.StringVar(&x.mcmpURL, "mcmp", "", "read the registered contexts from the MCMP listener at `URL` (default: the port in --httpd, on the host of --old)")
 	f.StringArrayVar(&x.contexts, "context", nil, "registered context `PATH`, instead of --mcmp (repeatable)")
-	f.StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "configuration `FILE` of the new proxy, to name the responsible rules (QUORATE_CONFIG)")
+	f.StringVar(&g.ConfigFile, "config", os.Getenv("QUORATE_CONFIG"), "configuration `FILE` of the new proxy, to name the responsible rules (QUORATE_CONFIG)")
 	f.StringArrayVarP(&x.Headers, "header", "H", nil, "add the header `'NAME: VALUE'` to every request (repeatable)")
 	f.Float64Var(&x.rate, "rate", 20, "send at most `N` requests per second to each proxy")
 	f.IntVar(&x.maxRequests, "max-requests", 2000, "compare a sample of at most `N` distinct requests, plus the registered contexts")
 	f.DurationVar(&x.Timeout, "timeout", 10*time.Second, "maximum `TIME` to wait for the response headers")
-	f.BoolVar(&g.noVerify, "no-verify", false, "do not verify the proxies' certificates")
+	f.BoolVar(&g.NoVerify, "no-verify", false, "do not verify the proxies' certificates")
 	x.input.addFlags(c)
-	g.addTLSFlags(f)
-	g.addOutputFlag(c)
+	g.AddTLSFlags(f)
+	g.AddOutputFlag(c)
 	return c
 }
 
 func (x *comparison) printReport(report *compare.Report) error {
-	if x.output == "json" {
-		return x.printJSON(report)
+	if x.Format == "json" {
+		return x.PrintJSON(report)
 	}
-	if report.Print(x.stdout, x.colourMode()); report.Different > 0 && x.file == "" {
-		fmt.Fprintln(x.stdout, "Add --config with the new proxy's file to see the responsible rules.")
+	if report.Print(x.Stdout, x.ColourMode()); report.Different > 0 && x.ConfigFile == "" {
+		fmt.Fprintln(x.Stdout, "Add --config with the new proxy's file to see the responsible rules.")
 	}
 	return nil
 }
@@ -158,29 +161,29 @@ func (x *comparison) checkFlags() (err error) {
 		}
 	}
 	x.Interval = time.Duration(float64(time.Second) / x.rate)
-	x.TLS, _, err = x.clientTLS()
+	x.TLS, _, err = x.ClientTLS()
 	return err
 }
 
 // run compares the proxies. An error can come with a partial report.
 func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
-	progress := textfmt.NewProgress(x.stderr)
+	progress := textfmt.NewProgress(x.Stderr)
 	defer progress.End()
 	log, err := compare.NewLogReader(x.logFormat, x.hosts...)
 	if err != nil {
-		return nil, usageError{fmt.Errorf("--log-format %w", err)}
+		return nil, exit.Usagef("--log-format %w", err)
 	} else if err := x.CheckReachable(ctx); err != nil { // before reading a large log
 		return nil, err
 	}
-	if x.file != "" {
-		cfg, err := config.Load(config.Source{File: x.file, NoFiles: true})
+	if x.ConfigFile != "" {
+		cfg, err := config.Load(config.Source{File: x.ConfigFile, NoFiles: true})
 		if err == nil {
 			err = sharedsettings.CheckShared(cfg)
 		}
 		if err != nil {
-			return nil, unprefixedError{err}
+			return nil, exit.Unprefixed(err)
 		}
-		text, _ := osFiles{}.ReadFile(x.file) // only for the comments
+		text, _ := osFiles{}.ReadFile(x.ConfigFile) // only for the comments
 		x.Rules = x.RulesOf(cfg, text)
 	}
 	derived, logged := &compare.Sample{Max: x.maxRequests}, &compare.Sample{Max: x.maxRequests}
@@ -201,7 +204,7 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 		x.Removed = compare.RemovedPaths(r.Items)
 	}
 	for _, name := range x.logs {
-		in := x.stdin
+		in := x.Stdin
 		if name != "-" {
 			file, err := os.Open(name)
 			if err != nil {

@@ -8,10 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/requestlog"
-	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // completionTimeout limits the time that a completion waits for a replica.
@@ -87,7 +89,7 @@ var argumentNames = map[string][]nameSource{
 }
 
 // addCompletions connects the flags and arguments of c and its subcommands to their names.
-func (g *globals) addCompletions(c *cobra.Command) {
+func addCompletions(g *cmdutil.Globals, c *cobra.Command) {
 	command := strings.TrimPrefix(c.CommandPath(), "quorate ")
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		source, found := flagNames[command+" --"+f.Name]
@@ -96,26 +98,26 @@ func (g *globals) addCompletions(c *cobra.Command) {
 		}
 		if source != nil {
 			// This fails only for a copied command, whose flags have their completions already.
-			_ = c.RegisterFlagCompletionFunc(f.Name, g.completeFlag(f, source))
+			_ = c.RegisterFlagCompletionFunc(f.Name, completeFlag(g, f, source))
 		}
 	})
 	if sources, found := argumentNames[command]; found {
-		c.ValidArgsFunction = g.completeArguments(sources, strings.Contains(c.Use, "..."))
+		c.ValidArgsFunction = completeArguments(g, sources, strings.Contains(c.Use, "..."))
 	}
 	for _, sub := range c.Commands() {
-		g.addCompletions(sub)
+		addCompletions(g, sub)
 	}
 }
 
 // completeFlag completes the value of a flag, or the last item of a comma-separated list.
-func (g *globals) completeFlag(f *pflag.Flag, source nameSource) cobra.CompletionFunc {
+func completeFlag(g *cmdutil.Globals, f *pflag.Flag, source nameSource) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		earlier := ""
 		if f.Value.Type() == "stringSlice" {
 			earlier = typed[:strings.LastIndexByte(typed, ',')+1]
 		}
 		var names []string
-		for _, name := range g.findNames(cmd, source, args, typed[len(earlier):]) {
+		for _, name := range findNames(g, cmd, source, args, typed[len(earlier):]) {
 			if !slices.Contains(strings.Split(earlier, ","), name) {
 				names = append(names, earlier+name)
 			}
@@ -128,29 +130,29 @@ func (g *globals) completeFlag(f *pflag.Flag, source nameSource) cobra.Completio
 }
 
 // completeArguments completes the next positional argument, and omits the names already given.
-func (g *globals) completeArguments(sources []nameSource, lastRepeats bool) cobra.CompletionFunc {
+func completeArguments(g *cmdutil.Globals, sources []nameSource, lastRepeats bool) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) >= len(sources) && !lastRepeats {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		names := g.findNames(cmd, sources[min(len(args), len(sources)-1)], args, typed)
+		names := findNames(g, cmd, sources[min(len(args), len(sources)-1)], args, typed)
 		isGiven := func(name string) bool { return slices.Contains(args, name) }
 		return slices.DeleteFunc(names, isGiven), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
 // findNames returns the sorted names of a source that start with typed.
-func (g *globals) findNames(cmd *cobra.Command, source nameSource, args []string, typed string) []string {
+func findNames(g *cmdutil.Globals, cmd *cobra.Command, source nameSource, args []string, typed string) []string {
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
 	connection := *g
 	if cmd.Flags().Lookup("addr") == nil {
 		// The credentials of such a command, like the agent's MCMP token, are not for the admin API.
-		connection = globals{addr: g.addr, tokenFile: os.Getenv("QUORATE_TOKEN_FILE")}
+		connection = cmdutil.Globals{Addr: g.Addr, TokenFile: os.Getenv("QUORATE_TOKEN_FILE")}
 	}
-	connection.stderr = io.Discard
+	connection.Stderr = io.Discard
 	var names []string
-	for _, name := range source(&nameQuery{ctx: ctx, connect: connection.newClient, args: args, typed: typed}) {
+	for _, name := range source(&nameQuery{ctx: ctx, g: &connection, args: args, typed: typed}) {
 		if name != "" && strings.HasPrefix(name, typed) {
 			names = append(names, name)
 		}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/history"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/deploy"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -17,21 +19,21 @@ type nameSource func(*nameQuery) []string
 
 // A nameQuery is the input of a nameSource.
 type nameQuery struct {
-	ctx     context.Context
-	connect func() (*apiClient, error)
-	args    []string // the positional arguments so far
-	typed   string   // the start of the word to complete
+	ctx   context.Context
+	g     *cmdutil.Globals
+	args  []string // the positional arguments so far
+	typed string   // the start of the word to complete
 }
 
 // fetch calls an endpoint without parameters. A completion cannot report errors, so the response is
 // empty after one.
 func fetch[Q, R any](q *nameQuery, e endpoint.Endpoint[Q, R]) (response R) {
-	client, err := q.connect()
+	replica, err := q.g.NewClient(&q.g.Streams)
 	if err != nil {
 		return response
 	}
 	var request Q
-	response, _, _ = e.Call(q.ctx, client, request)
+	response, _, _ = e.Call(q.ctx, replica, request)
 	return response
 }
 
@@ -82,7 +84,7 @@ func domainNames(q *nameQuery) []string {
 }
 
 func zoneNames(q *nameQuery) []string {
-	names, _ := zonesOf(fetch(q, api.GetSettings)) // a completion cannot report errors
+	names, _ := deploy.ZonesOf(fetch(q, api.GetSettings)) // a completion cannot report errors
 	return names
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 )
 
 // freePlaceholders stand for values that are not the name of something that quorate knows.
@@ -32,7 +33,7 @@ var freeFlags = []string{
 func TestEveryNameHasACompletion(t *testing.T) {
 	takesFilesOrTimes := regexp.MustCompile(`^(\[?(FILE|DIR|FILE\|DIR(\.\.\.)?|FROM|TO)\]? ?)*$`)
 	arguments := regexp.MustCompile(`^\S+ ?(.*?) ?(\(?--.*)?$`)
-	for _, c := range allCommands(rootCommand(new(globals))) {
+	for _, c := range allCommands(rootCommand(new(cmdutil.Globals))) {
 		command := strings.TrimPrefix(c.CommandPath(), "quorate ")
 		usage := arguments.FindStringSubmatch(c.Use)[1]
 		if c.ValidArgsFunction == nil && !takesFilesOrTimes.MatchString(usage) {

@@ -5,11 +5,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/syncutil"
 )
 
 func TestConfigCheckReportsAFailedComparison(t *testing.T) {
@@ -46,32 +41,4 @@ func TestConfigCheckReportsARefusalAsSuch(t *testing.T) {
 	if got := stderr.String(); !strings.Contains(got, "the cluster would refuse this file") || strings.Contains(got, "token") {
 		t.Errorf("got %q", got)
 	}
-}
-
-// A slowReplica responds to a dry run after ten seconds.
-type slowReplica struct{}
-
-func (slowReplica) RoundTrip(r *http.Request) (*http.Response, error) {
-	w := httptest.NewRecorder()
-	if r.Method == http.MethodPost {
-		if err := syncutil.Sleep(r.Context(), 10*time.Second); err != nil {
-			return nil, err
-		}
-		w.WriteString(`{"doubts": ["compared"]}`)
-	}
-	return w.Result(), nil
-}
-
-func TestConfigCheckWaitsForARunningReplica(t *testing.T) {
-	t.Parallel()
-	file := strings.TrimPrefix(applyCommandFor(t, "no_context_status: 410"), "config apply ")
-	synctest.Test(t, func(t *testing.T) {
-		var conf config.Config
-		conf.Admin.Address = "127.0.0.1:1"
-		g := &globals{transport: slowReplica{}}
-		would, err := g.previewApply(t.Context(), file, &conf)
-		if err != nil || len(would.Doubts) != 1 {
-			t.Errorf("%+v, %v", would, err)
-		}
-	})
 }

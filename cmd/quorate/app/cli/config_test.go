@@ -8,13 +8,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"reflect"
 	"runtime/debug"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -26,7 +27,7 @@ func TestCommandsBlockedOnFileCanBeInterrupted(t *testing.T) {
 		testenv.Mkfifo(t, pipe)
 		args := command + " " + pipe
 		ctx, cancel := context.WithCancel(t.Context())
-		root := rootCommand(&globals{stdout: &bytes.Buffer{}, stderr: &bytes.Buffer{}})
+		root := rootCommand(&cmdutil.Globals{Stdout: &bytes.Buffer{}, Stderr: &bytes.Buffer{}})
 		root.SetArgs(strings.Fields(args))
 		ended := make(chan error, 1)
 		go func() { ended <- root.ExecuteContext(ctx) }()
@@ -85,41 +86,6 @@ func TestApplyRejectsOversizedFile(t *testing.T) {
 	}
 }
 
-// Applying the output of `config print --cluster` changes nothing.
-func TestPrintedSharedSettingsRoundTrip(t *testing.T) {
-	c, err := config.LoadShared("a", []byte(`shared:
-  voters: 5
-  no_context_status: 410
-  limits: {workers: 7}
-  affinity: {delimiter: ":", cookie: SID, sticky: false}
-  max_attempts: 2
-  rules: [{path_prefix: /a, action: redirect, to: "/b?c=d"}, {hosts: [x.example, "*"], error_pages: {503: "a\nb: \"c\""}}]
-  workers: [{name: api-1, url: "http://10.0.0.5:9000", hosts: [x.example]}]
-`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	all := api.SharedKeys{Index: 9}
-	for _, k := range c.Shared.Keys() {
-		all.Keys = append(all.Keys, api.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, List: k.List, Secrets: k.Name == "shared.rules"})
-	}
-	var text bytes.Buffer
-	printShared(&text, &all)
-	again, err := config.LoadShared("b", text.Bytes())
-	if err != nil || !reflect.DeepEqual(again.Shared, c.Shared) {
-		t.Errorf("%v\n%s", err, &text)
-	}
-	for _, want := range []string{"at index 9.", "\n  limits:\n    workers: 7\n", "\n  # Secrets are masked with *.\n  rules:\n    - {"} {
-		if !strings.Contains(text.String(), want) {
-			t.Errorf("%q is missing:\n%s", want, &text)
-		}
-	}
-	text.Reset()
-	if printShared(&text, &api.SharedKeys{}); !strings.HasSuffix(text.String(), "\nshared: {}\n") {
-		t.Errorf("%s", &text)
-	}
-}
-
 func TestConfigCommandsReportTheirEffect(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
@@ -132,8 +98,8 @@ func TestConfigCommandsReportTheirEffect(t *testing.T) {
 		}
 	}
 	// A second request would be refused.
-	same := stubs{on(api.ChangeSettings, "{}", 409)}
-	differs := stubs{on(api.ChangeSettings, api.Settings{Changes: []api.SettingChange{{Key: "shared.voters", From: "3", To: "5"}}}, 409)}
+	same := clitest.Stubs{clitest.On(api.ChangeSettings, "{}", 409)}
+	differs := clitest.Stubs{clitest.On(api.ChangeSettings, api.Settings{Changes: []api.SettingChange{{Key: "shared.voters", From: "3", To: "5"}}}, 409)}
 	const change = "shared.voters   3 -> 5\n"
 	runStubbed(t, []stubbedCommand{
 		{"config check excess.yaml", nil, 2, "...2 contexts exceed shared.limits.contexts_per_worker...\nexcess.yaml: 1 error\n"},
@@ -145,8 +111,8 @@ func TestConfigCommandsReportTheirEffect(t *testing.T) {
 		{"config revert --to 7 --dry-run", differs, 3, change},
 		{"config revert --to 7", same, 0, "No change.\n"},
 		{"config revert --to 7", differs, 1, "\nquorate: config revert: nothing was changed\n  Use --yes to confirm without a terminal\n"},
-		{"config print --cluster --at 7", stubs{on(api.GetSettings, ifSent("at=7", api.SharedKeys{Index: 7}))}, 0, "# ... at index 7. ...\nshared: {}\n"},
-		{"config history", stubs{on(api.GetSettingsHistory, api.SettingsHistory{Start: &api.Moment{Index: 7, Time: now}})}, 0,
+		{"config print --cluster --at 7", clitest.Stubs{clitest.On(api.GetSettings, clitest.IfSent("at=7", api.SharedKeys{Index: 7}))}, 0, "# ... at index 7. ...\nshared: {}\n"},
+		{"config history", clitest.Stubs{clitest.On(api.GetSettingsHistory, api.SettingsHistory{Start: &api.Moment{Index: 7, Time: now}})}, 0,
 			"... no change of the shared settings.\nEarlier changes are not listed.\nThis replica's history starts at index 7, 2026-11-...\n"},
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/internal/worker/eligibility"
 	"github.com/quorate/quorate/test/golden"
 )
@@ -20,10 +21,10 @@ func TestContextsText(t *testing.T) {
 		{Route: "app-3", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []api.Context{on("/api", "DISABLED", &api.Hold{Mode: "drain", By: "ops"}, eligibility.Drained)}},
 	}
 	var b bytes.Buffer
-	printContexts(&b, applicationsOf(workers))
+	view.PrintContexts(&b, view.ApplicationsOf(workers))
 	golden.Text(t, "contexts", b.String())
 	b.Reset()
-	printContexts(&b, nil)
+	view.PrintContexts(&b, nil)
 	golden.Text(t, "contexts_none", b.String())
 }
 
@@ -47,9 +48,9 @@ func TestContextsExcludeUnhealthyWorkers(t *testing.T) {
 			}
 			return api.Worker{Route: name, Status: "up", Usable: true, Contexts: []api.Context{shop}}
 		}
-		rows := applicationsOf([]api.Worker{worker("a", x.a), worker("b", x.b)})
+		rows := view.ApplicationsOf([]api.Worker{worker("a", x.a), worker("b", x.b)})
 		var b strings.Builder
-		printContexts(&b, rows)
+		view.PrintContexts(&b, rows)
 		if rows[0].Usable != x.usable || !strings.Contains(b.String(), x.note) {
 			t.Errorf("want %d available and %q, got:\n%s", x.usable, x.note, &b)
 		}

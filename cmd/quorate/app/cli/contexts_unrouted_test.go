@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 func TestUnroutedContextIsListedOncePerBalancer(t *testing.T) {
@@ -21,10 +22,10 @@ func TestUnroutedContextIsListedOncePerBalancer(t *testing.T) {
 }
 
 func TestJSONHasUnroutedContextsOnlyIfThereAreAny(t *testing.T) {
-	worker := shopWorker("w1")
+	worker := clitest.ShopWorker("w1")
 	worker.Unrouted = []api.Unrouted{{Path: "/welcome"}}
 	runStubbed(t, []stubbedCommand{
-		{"contexts -o json", stubs{listing()}, 0, `{"contexts":[],"index":0}` + "\n"},
-		{"contexts -o json", stubs{listing(worker)}, 0, `{"contexts":[..."/shop"...],"index":0,"unrouted":[..."/welcome"...]}` + "\n"},
+		{"contexts -o json", clitest.Stubs{clitest.Listing()}, 0, `{"contexts":[],"index":0}` + "\n"},
+		{"contexts -o json", clitest.Stubs{clitest.Listing(worker)}, 0, `{"contexts":[..."/shop"...],"index":0,"unrouted":[..."/welcome"...]}` + "\n"},
 	})
 }

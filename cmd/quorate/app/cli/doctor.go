@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/cmd/quorate/app/doctor"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/fsutil"
@@ -18,12 +20,12 @@ import (
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func doctorCommand(g *globals) *cobra.Command {
+func doctorCommand(g *cmdutil.Globals) *cobra.Command {
 	var bundle string
 	c := &cobra.Command{
 		Use:     "doctor",
 		Short:   "Check ports, clock, certificates, disk, limits and connectivity",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Long: `A running replica performs the checks with its own user and limits. If none is
 running, the command checks whether the configuration would work on this host.
 Exits with 3 if a check fails.
@@ -35,61 +37,61 @@ It omits key, token and secret files, and masks the secrets in rules.`,
   quorate doctor --bundle lb1.tar.gz`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			findings, err := g.runChecks(cmd.Context())
+			findings, err := runChecks(cmd.Context(), g)
 			if err != nil {
 				return err
 			}
-			if g.output == "json" {
-				err = json.NewEncoder(g.stdout).Encode(api.Findings{Findings: findings})
+			if g.Format == "json" {
+				err = json.NewEncoder(g.Stdout).Encode(api.Findings{Findings: findings})
 			} else {
-				printFindings(g.stdout, findings, g.colourMode())
+				printFindings(g.Stdout, findings, g.ColourMode())
 			}
 			if err == nil && bundle != "" {
-				err = g.fetchBundle(cmd.Context(), bundle)
+				err = fetchBundle(cmd.Context(), g, bundle)
 			}
 			if err == nil && countFindings(findings, "fail") > 0 {
-				return exitCodeError(3)
+				return exit.Code(3)
 			}
 			return err
 		},
 	}
 	c.Flags().StringVar(&bundle, "bundle", "", "also write a support bundle (tar.gz) to `FILE`")
-	g.addConfigFlags(c)
-	g.addReplicaFlags(c)
+	g.AddConfigFlags(c)
+	g.AddReplicaFlags(c)
 	return c
 }
 
 // runChecks asks the replica to run its checks. If no replica is listening, it checks the local
 // host itself.
-func (g *globals) runChecks(ctx context.Context) ([]api.Finding, error) {
-	g.client.http.Timeout = doctor.Timeout
-	p := textfmt.NewProgress(g.stderr)
-	if g.stderrTerminal() {
+func runChecks(ctx context.Context, g *cmdutil.Globals) ([]api.Finding, error) {
+	g.Client.HTTP.Timeout = doctor.Timeout
+	p := textfmt.NewProgress(g.Stderr)
+	if g.StderrTerminal() {
 		p.Say("running checks, which can take up to %s", textfmt.Duration(doctor.Timeout))
 	}
 	defer p.End()
-	all, _, err := api.RunDoctor.Call(ctx, g.client, endpoint.None{})
+	all, _, err := api.RunDoctor.Call(ctx, g.Client, endpoint.None{})
 	if !oserr.Is(err, syscall.ECONNREFUSED) {
 		return all.Findings, err
 	}
-	conf, err := g.loadConfig()
+	conf, err := g.LoadConfig()
 	if err != nil {
 		return nil, err
 	}
-	noReplica := api.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", g.client.addr)}
+	noReplica := api.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", g.Client.Addr)}
 	return append([]api.Finding{noReplica}, doctor.ExamineHost(ctx, conf)...), nil
 }
 
-func (g *globals) fetchBundle(ctx context.Context, file string) error {
-	g.client.http.Timeout = doctor.Timeout
-	raw, err := g.client.Do(ctx, api.GetBundle.Request(endpoint.None{}))
+func fetchBundle(ctx context.Context, g *cmdutil.Globals, file string) error {
+	g.Client.HTTP.Timeout = doctor.Timeout
+	raw, err := g.Client.Do(ctx, api.GetBundle.Request(endpoint.None{}))
 	if err != nil {
 		return fmt.Errorf("bundle: %w", err)
 	}
 	if err := fsutil.WritePrivate(file, raw); err != nil {
-		return withMkdirHint(fmt.Errorf("bundle: %w", err), file)
+		return cmdutil.WithMkdirHint(fmt.Errorf("bundle: %w", err), file)
 	}
-	fmt.Fprintf(g.stderr, "%s written, %s. Review it before sharing: it contains names, addresses and the cluster state.\n", file, textfmt.Size(int64(len(raw))))
+	fmt.Fprintf(g.Stderr, "%s written, %s. Review it before sharing: it contains names, addresses and the cluster state.\n", file, textfmt.Size(int64(len(raw))))
 	return nil
 }
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 func TestDrainOfSeveralWorkersNeedsAllIdleAtOnce(t *testing.T) {
@@ -45,13 +45,6 @@ func TestDrainOfSeveralWorkersNeedsAllIdleAtOnce(t *testing.T) {
 func TestDrainFailsIfItsHoldIsRefused(t *testing.T) {
 	idle := api.Drain{Hold: &api.Hold{Mode: "drain"}, Idle: 120}
 	runStubbed(t, []stubbedCommand{
-		{"drain w1 --then hold", stubs{on(api.DrainWorker, idle), on(api.GetWorkerDrain, idle)}, 1, "quorate: hold: lb1: refused\n"},
+		{"drain w1 --then hold", clitest.Stubs{clitest.On(api.DrainWorker, idle), clitest.On(api.GetWorkerDrain, idle)}, 1, "quorate: hold: lb1: refused\n"},
 	})
-}
-
-func TestDrainOfAnApplicationNoticesANewPartition(t *testing.T) {
-	g, _ := stubs{on(api.GetApplicationDrain, api.Drain{Hold: new(api.Hold), Idle: 120, Partitioned: []string{"lb2"}})}.connect()
-	d := drainer{Path: "/shop", g: g}
-	_, err := d.waitUntilDrained(t.Context(), time.Now().Add(-time.Hour), nil, new(api.Drain))
-	wantText(t, err, "drain /shop on all workers: not drained after 30m: lb2 may be partitioned and still send requests")
 }

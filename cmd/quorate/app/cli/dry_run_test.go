@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -24,5 +25,5 @@ func TestDryRunsChangeNothing(t *testing.T) {
 	runAgainst(s, "restore --dry-run --yes", backup).want(t, 0, "Dry run. The restore would make 1 change.")
 
 	wantHolds(t, s, "w", "w1/shop")
-	wantText(t, s.Status(t).Workers.Total, "2")
+	clitest.WantText(t, s.Status(t).Workers.Total, "2")
 }

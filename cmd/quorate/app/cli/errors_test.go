@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 func TestCommandsReportARefusal(t *testing.T) {
@@ -19,16 +20,16 @@ func TestCommandsReportARefusal(t *testing.T) {
 		{"reload --logs", nil, 1, "quorate: reload: lb1: refused\n"},
 		{"replicas transfer", nil, 1, "quorate: replicas transfer: lb1: refused\n"},
 		{"replicas transfer lb2", nil, 1, "quorate: replicas transfer lb2: lb1: refused\n"},
-		{"replicas transfer lb9", stubs{on(api.TransferLeadership, 404)}, 1, "quorate: replicas transfer: lb1: refused\n"},
+		{"replicas transfer lb9", clitest.Stubs{clitest.On(api.TransferLeadership, 404)}, 1, "quorate: replicas transfer: lb1: refused\n"},
 		{"rollout status a.example/shop", nil, 1, "quorate: lb1: refused\n"},
-		{"status --wait 1m", stubs{on(api.GetStatus, 403, sampleStatus())}, 1, "quorate: lb1: refused\n"},
+		{"status --wait 1m", clitest.Stubs{clitest.On(api.GetStatus, 403, sampleStatus())}, 1, "quorate: lb1: refused\n"},
 		{"tokens", nil, 1, "quorate: tokens: lb1: refused\n"},
 		{"why --id 42", nil, 1, "quorate: lb1: refused\n"},
 	})
 }
 
 func TestUsageErrorsNameTheMistake(t *testing.T) {
-	t.Setenv("QUORATE_ADDR", stubs{}.start(t))
+	t.Setenv("QUORATE_ADDR", clitest.Stubs{}.Start(t))
 	for command, want := range map[string]string{
 		"config history --limit 0":                     "--limit must be at least 1",
 		"contexts forget a.example/ --alias b.example": "specify only one",

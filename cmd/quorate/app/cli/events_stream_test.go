@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -180,10 +181,10 @@ func TestEventStreamEndsWithItsFirstCause(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
 				defer cancel()
-				g, output := stubs{on(api.StreamEvents, c.response)}.connect()
-				_, err := g.client.streamEvents(ctx, api.EventsRequest{}, func(*api.Event) error { return c.writeErr })
-				wantText(t, err, c.want)
-				wantText(t, output, c.output)
+				g, output := clitest.Stubs{clitest.On(api.StreamEvents, c.response)}.Connect()
+				_, err := g.Client.StreamEvents(ctx, api.EventsRequest{}, func(*api.Event) error { return c.writeErr })
+				clitest.WantText(t, err, c.want)
+				clitest.WantText(t, output, c.output)
 			})
 		})
 	}
@@ -194,5 +195,5 @@ func TestTruncatedEventStreamFails(t *testing.T) {
 		w.Header().Set("Content-Length", "100")
 		io.WriteString(w, "data: {")
 	})
-	runStubbed(t, []stubbedCommand{{"events", stubs{on(api.StreamEvents, truncate)}, 1, "quorate: lb1: unexpected EOF\n"}})
+	runStubbed(t, []stubbedCommand{{"events", clitest.Stubs{clitest.On(api.StreamEvents, truncate)}, 1, "quorate: lb1: unexpected EOF\n"}})
 }

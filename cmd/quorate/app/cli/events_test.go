@@ -10,8 +10,11 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/history"
 	"github.com/quorate/quorate/admin/control/history/observation"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -79,9 +82,9 @@ func TestHistoryCommandsReflectARunningReplica(t *testing.T) {
 }
 
 func TestFilterKeepsThePeriodsWithoutRecords(t *testing.T) {
-	filter := eventFilter{workers: []string{"w1"}}
+	filter := cmdutil.EventFilter{Workers: []string{"w1"}}
 	for op, want := range map[string]bool{history.Gap: true, observation.Unobserved: true, fsm.EventHold: false} {
-		if got := filter.matches(&api.Event{Op: op}); got != want {
+		if got := filter.Matches(&api.Event{Op: op}); got != want {
 			t.Errorf("%s: got %v, want %v", op, got, want)
 		}
 	}
@@ -97,6 +100,6 @@ func TestEventDetailNamesItsSubject(t *testing.T) {
 		"only a.example":            {Op: fsm.EventDrain, Alias: "a.example"},
 		"only a.example: started":   {Op: fsm.EventRoll, Alias: "a.example", Detail: "started"},
 	} {
-		wantText(t, detailOf(&e), want)
+		clitest.WantText(t, view.DetailOf(&e), want)
 	}
 }

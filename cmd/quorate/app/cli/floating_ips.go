@@ -12,33 +12,34 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func floatingIPsCommand(g *globals) *cobra.Command {
+func floatingIPsCommand(g *cmdutil.Globals) *cobra.Command {
 	list := func(cmd *cobra.Command, _ []string) error {
 		s, _, err := fetchStatus(cmd.Context(), g, 0)
 		switch {
 		case err != nil:
-		case g.output == "json":
-			err = json.NewEncoder(g.stdout).Encode(api.FloatingIPs{FloatingIPs: append([]api.FloatingIP{}, s.FloatingIPs...)})
+		case g.Format == "json":
+			err = json.NewEncoder(g.Stdout).Encode(api.FloatingIPs{FloatingIPs: append([]api.FloatingIP{}, s.FloatingIPs...)})
 		case len(s.FloatingIPs) == 0:
-			fmt.Fprintln(g.stdout, "No floating IP addresses. Add them to shared.floating_ips, and run\n`quorate config apply FILE`.")
+			fmt.Fprintln(g.Stdout, "No floating IP addresses. Add them to shared.floating_ips, and run\n`quorate config apply FILE`.")
 		default:
-			printFloatingIPs(g.stdout, s.FloatingIPs, true)
+			printFloatingIPs(g.Stdout, s.FloatingIPs, true)
 		}
 		return err
 	}
 	c := &cobra.Command{
 		Use:     "floating-ips",
 		Short:   "List the floating IP addresses and their holders, or move one",
-		GroupID: groupCluster,
+		GroupID: cmdutil.GroupCluster,
 		Example: "  quorate floating-ips\n  quorate floating-ips move 192.0.2.10 lb2",
 		Args:    cobra.NoArgs,
 		RunE:    list,
 	}
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	c.AddCommand(moveFloatingIPCommand(g))
 	return c
 }
@@ -73,7 +74,7 @@ func printFloatingIPs(w io.Writer, list []api.FloatingIP, withNotes bool) {
 	}
 }
 
-func moveFloatingIPCommand(g *globals) *cobra.Command {
+func moveFloatingIPCommand(g *cmdutil.Globals) *cobra.Command {
 	var reason string
 	var timeout time.Duration
 	c := &cobra.Command{
@@ -91,7 +92,7 @@ replica with the fewest addresses.`,
 				q.To = args[1]
 			}
 			began := time.Now()
-			move, raw, err := api.MoveFloatingIP.Call(cmd.Context(), g.client, q)
+			move, raw, err := api.MoveFloatingIP.Call(cmd.Context(), g.Client, q)
 			if err != nil {
 				return fmt.Errorf("floating-ips move: %w", err)
 			}
@@ -100,22 +101,22 @@ replica with the fewest addresses.`,
 			case err != nil:
 				return err
 			case move.From == move.To:
-				return g.printResult(raw, "%s already holds %s.", move.To, move.Address)
+				return g.PrintResult(raw, "%s already holds %s.", move.To, move.Address)
 			case timeout <= 0:
-				return g.printResult(raw, "%s is moving to %s.", move.Address, move.To)
+				return g.PrintResult(raw, "%s is moving to %s.", move.Address, move.To)
 			}
-			return g.printResult(raw, "%s moved to %s after %s.", move.Address, move.To, textfmt.Duration(time.Since(began)))
+			return g.PrintResult(raw, "%s moved to %s after %s.", move.Address, move.To, textfmt.Duration(time.Since(began)))
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
 	c.Flags().DurationVar(&timeout, "wait", time.Minute, "wait up to this long for the move to complete; 0 returns immediately")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
 // waitForMove polls until the new holder has the address. It tolerates failed requests, because the
 // admin API may be reached through the address that moves.
-func waitForMove(ctx context.Context, g *globals, move api.FloatingIPMove, timeout time.Duration) error {
+func waitForMove(ctx context.Context, g *cmdutil.Globals, move api.FloatingIPMove, timeout time.Duration) error {
 	const hint = "Run `quorate floating-ips` to see the current holder"
 	for end := time.Now().Add(timeout); timeout > 0; {
 		if s, _, err := fetchStatus(ctx, g, 0); err == nil && s.Replica.AppliedIndex >= move.Index {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/golden"
 )
 
@@ -20,12 +21,12 @@ func TestFloatingIPsText(t *testing.T) {
 }
 
 func TestMoveSucceedsOnlyIfTheAddressArrives(t *testing.T) {
-	move := on(api.MoveFloatingIP, ifSent("lb2", api.FloatingIPMove{Address: "192.0.2.1", From: "lb1", To: "lb2"}))
-	heldBy := func(name string) stub {
-		return on(api.GetStatus, api.Status{FloatingIPs: []api.FloatingIP{{Address: "192.0.2.1", Holder: name, Recorded: name}}})
+	move := clitest.On(api.MoveFloatingIP, clitest.IfSent("lb2", api.FloatingIPMove{Address: "192.0.2.1", From: "lb1", To: "lb2"}))
+	heldBy := func(name string) clitest.Stub {
+		return clitest.On(api.GetStatus, api.Status{FloatingIPs: []api.FloatingIP{{Address: "192.0.2.1", Holder: name, Recorded: name}}})
 	}
 	runStubbed(t, []stubbedCommand{
-		{"floating-ips move 192.0.2.1 lb2", stubs{move, heldBy("lb2")}, 0, "192.0.2.1 moved to lb2 after ...\n"},
-		{"floating-ips move 192.0.2.1 lb2", stubs{move, heldBy("lb1")}, 1, "quorate: ... to lb2 was canceled\n  Run ...\n"},
+		{"floating-ips move 192.0.2.1 lb2", clitest.Stubs{move, heldBy("lb2")}, 0, "192.0.2.1 moved to lb2 after ...\n"},
+		{"floating-ips move 192.0.2.1 lb2", clitest.Stubs{move, heldBy("lb1")}, 1, "quorate: ... to lb2 was canceled\n  Run ...\n"},
 	})
 }

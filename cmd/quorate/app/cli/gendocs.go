@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 )
 
 // With the build tag `pages`, the binary writes its man pages and shell completions to the
@@ -28,7 +30,7 @@ func writePages(dir string) error {
 			return err
 		}
 	}
-	root := rootCommand(&globals{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr})
+	root := rootCommand(&cmdutil.Globals{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr})
 	disableDateFooter(root)
 	// cobra takes the date of the man pages from SOURCE_DATE_EPOCH.
 	if err := doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "quorate", Manual: "quorate"}, man); err != nil {

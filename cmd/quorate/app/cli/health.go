@@ -13,16 +13,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
-func healthCommand(g *globals) *cobra.Command {
+func healthCommand(g *cmdutil.Globals) *cobra.Command {
 	var live, joined bool
 	var readyName string
 	c := &cobra.Command{
 		Use:     "health",
 		Short:   "Check whether a replica is ready for traffic",
-		GroupID: groupInspect,
+		GroupID: cmdutil.GroupInspect,
 		Long: `Exits with 0 if the replica is ready. Otherwise it prints the reasons and exits
 with 1. Problems on other replicas are ignored. Use it as a container or service
 health check.
@@ -36,10 +38,10 @@ readiness is enough.`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if live && joined {
-				return usageError{errors.New("health: --live and --joined cannot be combined")}
+				return exit.Usagef("health: --live and --joined cannot be combined")
 			}
 			if readyName != "" && !joined {
-				return usageError{errors.New("health: --ready-dns requires --joined")}
+				return exit.Usagef("health: --ready-dns requires --joined")
 			}
 			check := api.CheckReady
 			if live {
@@ -48,26 +50,26 @@ readiness is enough.`,
 				check = api.CheckJoined
 			}
 			request := check.Request(endpoint.None{})
-			code, body, err := g.client.roundTrip(cmd.Context(), request)
+			code, body, err := g.Client.RoundTrip(cmd.Context(), request)
 			if err != nil {
 				return err
 			}
 			ok := code == http.StatusOK
 			if ok && string(body) != "ok\n" { // for example, --addr is a traffic port and a worker sent the response
-				return g.client.notAdminAPIError()
+				return g.Client.NotAdminAPIError()
 			}
 			var not api.NotReady
 			if !ok && (json.Unmarshal(body, &not) != nil || len(not.Reasons) == 0) {
-				return g.client.statusError(request, code, body)
+				return g.Client.StatusError(request, code, body)
 			}
 			switch {
-			case g.output == "json":
-				if err := json.NewEncoder(g.stdout).Encode(map[string]any{"ok": ok, "reasons": append([]string{}, not.Reasons...)}); err != nil || ok {
+			case g.Format == "json":
+				if err := json.NewEncoder(g.Stdout).Encode(map[string]any{"ok": ok, "reasons": append([]string{}, not.Reasons...)}); err != nil || ok {
 					return err
 				}
-				return exitCodeError(1)
+				return exit.Code(1)
 			case ok:
-				fmt.Fprintln(g.stdout, "ok")
+				fmt.Fprintln(g.Stdout, "ok")
 				return nil
 			}
 			return fmt.Errorf("not ready: %s", strings.Join(not.Reasons, "; "))
@@ -76,8 +78,8 @@ readiness is enough.`,
 	c.Flags().BoolVar(&live, "live", false, "check liveness instead of readiness")
 	c.Flags().BoolVar(&joined, "joined", false, "also check that a rolling restart can continue")
 	c.Flags().StringVar(&readyName, "ready-dns", "", "DNS `NAME` that resolves to the replicas that receive traffic")
-	c.Flags().BoolVar(&g.noVerify, "no-verify", false, "use TLS without verifying the replica's certificate, and send no token")
-	g.addReplicaFlags(c)
+	c.Flags().BoolVar(&g.NoVerify, "no-verify", false, "use TLS without verifying the replica's certificate, and send no token")
+	g.AddReplicaFlags(c)
 	return c
 }
 

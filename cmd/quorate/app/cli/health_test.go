@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 // resolverWithCode returns a resolver whose in-memory DNS server responds to every query with the
@@ -81,7 +82,7 @@ func TestHealthWithoutVerificationSendsNoToken(t *testing.T) {
 
 func TestHealthFlagsSelectTheCheck(t *testing.T) {
 	runStubbed(t, []stubbedCommand{
-		{"health --live", stubs{on(api.CheckLive, "ok\n")}, 0, "ok\n"},
-		{"health --joined", stubs{on(api.CheckJoined, "ok\n")}, 0, "ok\n"},
+		{"health --live", clitest.Stubs{clitest.On(api.CheckLive, "ok\n")}, 0, "ok\n"},
+		{"health --joined", clitest.Stubs{clitest.On(api.CheckJoined, "ok\n")}, 0, "ok\n"},
 	})
 }

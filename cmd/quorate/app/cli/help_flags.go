@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 )
 
 // A helpGroup is a heading of a help page, with the names of its flags in their order.
@@ -13,7 +15,7 @@ type helpGroup struct{ title, names string }
 const commonFlags = "Common flags"
 
 // connectionGroup is the last group of every page that has one of its flags.
-var connectionGroup = helpGroup{"Connection flags", strings.Join(connectionFlags, " ") + " no-verify"}
+var connectionGroup = helpGroup{"Connection flags", strings.Join(cmdutil.ConnectionFlags, " ") + " no-verify"}
 
 // Groups that several commands share.
 var (

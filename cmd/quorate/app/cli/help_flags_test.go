@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 )
 
 // maxFlagsInBlock is the number of flags above which a block needs groups.
@@ -30,7 +32,7 @@ func printedFlagBlocks(page string) (blocks []helpGroup) {
 }
 
 func TestHelpListsEachFlagInOneGroup(t *testing.T) {
-	for _, c := range allCommands(rootCommand(new(globals))) {
+	for _, c := range allCommands(rootCommand(new(cmdutil.Globals))) {
 		command := c.CommandPath()
 		blocks := printedFlagBlocks(helpPage(t, command))
 		printed := map[string]int{}

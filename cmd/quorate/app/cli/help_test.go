@@ -6,6 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 )
 
 // allCommands returns a command and its descendants, each parent before its subcommands.
@@ -29,7 +31,7 @@ func helpPage(t *testing.T, command string) string {
 
 // Every help page starts with what the command does, has examples and fits a terminal.
 func TestHelpPagesHaveSummaryAndExamples(t *testing.T) {
-	commands := allCommands(rootCommand(new(globals)))
+	commands := allCommands(rootCommand(new(cmdutil.Globals)))
 	if len(commands) < 40 {
 		t.Errorf("only %d commands were found", len(commands))
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -49,7 +50,7 @@ func TestMaintenanceCoversAllNamesOfOneSite(t *testing.T) {
 	wantPage(t, s, map[string]bool{"shop.example": false, "www.shop.example": false})
 
 	runAgainst(s, "release --context /").want(t, 0, "released")
-	wantText(t, s.Status(t).Workers.Holds, "[]")
+	clitest.WantText(t, s.Status(t).Workers.Holds, "[]")
 }
 
 func TestMaintenanceCoversAWorkerForAllHostsUnlessItIsShared(t *testing.T) {

@@ -7,15 +7,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func hostsCommand(g *globals) *cobra.Command {
+func hostsCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "hosts",
 		Short:   "List the declared and the remembered host names",
-		GroupID: groupInspect,
+		GroupID: cmdutil.GroupInspect,
 		Long: `A name in shared.sites is listed with the balancer of each of its paths.
 
 The cluster remembers the host names that workers register, except default
@@ -25,19 +26,19 @@ receive an error instead of reaching another site.`,
   quorate hosts -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, raw, err := api.ListHosts.Call(cmd.Context(), g.client, endpoint.None{})
+			list, raw, err := api.ListHosts.Call(cmd.Context(), g.Client, endpoint.None{})
 			if err != nil {
 				return err
 			}
-			if g.output == "json" {
-				_, err = g.stdout.Write(raw)
+			if g.Format == "json" {
+				_, err = g.Stdout.Write(raw)
 				return err
 			}
-			printHosts(g.stdout, &list)
+			printHosts(g.Stdout, &list)
 			return nil
 		},
 	}
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	c.AddCommand(hostsForgetCommand(g))
 	return c
 }
@@ -64,7 +65,7 @@ func printHosts(w io.Writer, list *api.Hosts) {
 	t.Print(w)
 }
 
-func hostsForgetCommand(g *globals) *cobra.Command {
+func hostsForgetCommand(g *cmdutil.Globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "forget HOST...",
@@ -76,15 +77,15 @@ longer use it, or if those workers should serve it.`,
   quorate hosts forget a.example.org "*.a.example.org"`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			done, raw, err := api.ForgetHosts.Call(cmd.Context(), g.client, api.ForgetHostsRequest{Hosts: args, Reason: reason})
+			done, raw, err := api.ForgetHosts.Call(cmd.Context(), g.Client, api.ForgetHostsRequest{Hosts: args, Reason: reason})
 			if err != nil {
 				return fmt.Errorf("hosts forget: %w", err)
 			}
-			g.warnUnconfirmed(done.Unconfirmed)
-			return g.printResult(raw, "The cluster has forgotten %s.", textfmt.Some(done.Hosts, 5))
+			g.WarnUnconfirmed(done.Unconfirmed)
+			return g.PrintResult(raw, "The cluster has forgotten %s.", textfmt.Some(done.Hosts, 5))
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }

@@ -6,15 +6,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func initCommand(g *globals) *cobra.Command {
+func initCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "init",
 		Short:   "Bootstrap a new cluster manually from a running replica",
-		GroupID: groupCluster,
+		GroupID: cmdutil.GroupCluster,
 		Long: `The replica at --addr becomes the first member, overriding any pending automatic
 bootstrap. The other waiting replicas then join it. The command fails if the
 replica sees a member of an existing cluster. It is not needed with
@@ -25,12 +26,12 @@ a replica that cannot reach the existing cluster. Run it only once.`,
 		Example: "  quorate init\n  quorate init --addr 10.0.0.11:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, raw, err := api.InitCluster.Call(cmd.Context(), g.client, endpoint.None{})
+			_, raw, err := api.InitCluster.Call(cmd.Context(), g.Client, endpoint.None{})
 			if err != nil {
 				return err // the replica's message names the operation
 			}
-			if g.output == "json" {
-				return g.printRaw(raw)
+			if g.Format == "json" {
+				return g.PrintRaw(raw)
 			}
 			s, _, err := fetchStatus(cmd.Context(), g, 0)
 			if err != nil {
@@ -40,10 +41,10 @@ a replica that cannot reach the existing cluster. Run it only once.`,
 			if s.Replica.Addresses.Gossip != "" {
 				others = "\nTo add replicas, configure them with cluster.join: [" + s.Replica.Addresses.Gossip + "]"
 			}
-			fmt.Fprintf(g.stdout, "Cluster %s formed with %s as its only member.%s\n", textfmt.ShortID(s.Cluster.ID), s.Replica.Name, others)
+			fmt.Fprintf(g.Stdout, "Cluster %s formed with %s as its only member.%s\n", textfmt.ShortID(s.Cluster.ID), s.Replica.Name, others)
 			return nil
 		},
 	}
-	g.addReplicaFlags(c)
+	g.AddReplicaFlags(c)
 	return c
 }

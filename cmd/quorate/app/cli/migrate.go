@@ -9,21 +9,24 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/textfile"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
-func migrateCommand(g *globals) *cobra.Command {
+func migrateCommand(g *cmdutil.Globals) *cobra.Command {
 	var o httpdFlags
 	var verbose bool
 	c := &cobra.Command{
 		Use:     "migrate FILE|DIR...",
 		Short:   "Convert an httpd, mod_jk or WildFly configuration",
-		GroupID: groupStart,
+		GroupID: cmdutil.GroupStart,
 		Long: `DIR is /etc/httpd, /etc/apache2 or a copy. The result goes to stdout, secrets to
 separate files and a report to stderr: = copied, ~ converted, - not needed,
 ! manual step. The exit code is 3 if there are manual steps. Review the entries
@@ -34,7 +37,7 @@ restrict access. Then verify the result with quorate compare.`,
   quorate migrate httpd.conf workers.properties > quorate.yaml
   quorate migrate standalone-load-balancer.xml > quorate.yaml`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: interruptibleCommand(func(_ *cobra.Command, args []string) error {
+		RunE: cmdutil.InterruptibleCommand(func(_ *cobra.Command, args []string) error {
 			dir, err := filepath.Abs(o.Secrets)
 			if err != nil {
 				return err
@@ -54,15 +57,15 @@ restrict access. Then verify the result with quorate compare.`,
 					return err
 				}
 			}
-			if g.output == "json" {
-				e := json.NewEncoder(g.stdout)
+			if g.Format == "json" {
+				e := json.NewEncoder(g.Stdout)
 				e.SetIndent("", "  ")
 				err = e.Encode(map[string]any{"yaml": string(r.Document), "report": r.Items, "warnings": r.Warnings, "hints": r.Hints})
-			} else if _, err = textfmt.Exact(g.stdout).Write(r.Document); err == nil {
-				fmt.Fprint(g.stderr, r.Report(verbose))
+			} else if _, err = textfmt.Exact(g.Stdout).Write(r.Document); err == nil {
+				fmt.Fprint(g.Stderr, r.Report(verbose))
 			}
 			if err == nil && r.Count(migrate.Manual) > 0 {
-				return exitCodeError(3)
+				return exit.Code(3)
 			}
 			return err
 		}),
@@ -70,7 +73,7 @@ restrict access. Then verify the result with quorate compare.`,
 	o.addFlags(c)
 	c.Flags().StringVar(&o.Secrets, "secrets", ".", "write the secret files to `DIR`")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "report every directive, including those that are not needed, and show hints about defaults")
-	g.addOutputFlag(c)
+	g.AddOutputFlag(c)
 	return c
 }
 
@@ -124,7 +127,7 @@ func writeSecretFile(name string, text []byte) error {
 		return err
 	}
 	if err != nil {
-		return withMkdirHint(err, name)
+		return cmdutil.WithMkdirHint(err, name)
 	}
 	_, err = f.Write(text)
 	return errors.Join(err, f.Close())

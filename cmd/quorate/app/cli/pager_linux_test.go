@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 )
 
 func TestOnlyLongTextOnATerminalIsPaged(t *testing.T) {
@@ -14,7 +16,7 @@ func TestOnlyLongTextOnATerminalIsPaged(t *testing.T) {
 	const upperCase = "tr a-z A-Z"
 	for _, c := range []struct {
 		name, pager string
-		g           globals
+		g           cmdutil.Globals
 		follow      bool
 		lines       int
 		want        string
@@ -23,8 +25,8 @@ func TestOnlyLongTextOnATerminalIsPaged(t *testing.T) {
 		{name: "more than a screen", pager: upperCase, lines: height + 2, want: "LINE"},
 		{name: "less than a screen", pager: upperCase, lines: height - 1, want: "line"},
 		{name: "--follow", pager: upperCase, follow: true, lines: height, want: "line"},
-		{name: "--no-pager", pager: upperCase, g: globals{noPager: true}, lines: height, want: "line"},
-		{name: "JSON", pager: upperCase, g: globals{output: "json"}, lines: height, want: "line"},
+		{name: "--no-pager", pager: upperCase, g: cmdutil.Globals{NoPager: true}, lines: height, want: "line"},
+		{name: "JSON", pager: upperCase, g: cmdutil.Globals{Format: "json"}, lines: height, want: "line"},
 		{name: "cat disables it", pager: "cat -n", lines: height, want: "line"},
 		{name: "a blank name", pager: " ", lines: height, want: "line"},
 		{name: "a missing program", pager: "/nonexistent/pager", lines: height, want: "line"},
@@ -35,8 +37,8 @@ func TestOnlyLongTextOnATerminalIsPaged(t *testing.T) {
 			if err := unix.IoctlSetWinsize(int(stdout.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: height, Col: 80}); err != nil {
 				t.Fatal(err)
 			}
-			c.g.stdout = stdout
-			err := c.g.withPager(c.follow, func(w io.Writer) error {
+			c.g.Stdout = stdout
+			err := c.g.WithPager(c.follow, func(w io.Writer) error {
 				for range c.lines {
 					if _, err := io.WriteString(w, "line\n"); err != nil {
 						return err
@@ -62,19 +64,19 @@ func TestColourNeedsATerminalThatWantsIt(t *testing.T) {
 	defer file.Close()
 	for _, c := range []struct {
 		name          string
-		g             globals
+		g             cmdutil.Globals
 		noColor, term string
 		want          bool
 	}{
-		{name: "a terminal", g: globals{stdout: terminal}, want: true},
-		{name: "a file", g: globals{stdout: file}},
-		{name: "--no-color", g: globals{stdout: terminal, noColor: true}},
-		{name: "NO_COLOR", g: globals{stdout: terminal}, noColor: "1"},
-		{name: "a dumb terminal", g: globals{stdout: terminal}, term: "dumb"},
+		{name: "a terminal", g: cmdutil.Globals{Stdout: terminal}, want: true},
+		{name: "a file", g: cmdutil.Globals{Stdout: file}},
+		{name: "--no-color", g: cmdutil.Globals{Stdout: terminal, NoColor: true}},
+		{name: "NO_COLOR", g: cmdutil.Globals{Stdout: terminal}, noColor: "1"},
+		{name: "a dumb terminal", g: cmdutil.Globals{Stdout: terminal}, term: "dumb"},
 	} {
 		t.Setenv("NO_COLOR", c.noColor)
 		t.Setenv("TERM", c.term)
-		if got := bool(c.g.colourMode()); got != c.want {
+		if got := bool(c.g.ColourMode()); got != c.want {
 			t.Errorf("%s: colour is %t", c.name, got)
 		}
 	}

@@ -20,13 +20,6 @@ func TestStatusDoesNotAdviseRemovingAWorkerBehindAPartition(t *testing.T) {
 	}
 }
 
-func TestDrainProgressNamesPartitionedReplicas(t *testing.T) {
-	got := new(drainer).describeProgress(api.Drain{Partitioned: []string{"lb3"}}, nil)
-	if want := "lb3 may be partitioned and still send requests"; got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-}
-
 func TestDrainFailsIfTheWorkerExpiresDuringAPartition(t *testing.T) {
 	for partitioned, wantCode := range map[string]int{`["lb3"]`: 1, `[]`: 0} {
 		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

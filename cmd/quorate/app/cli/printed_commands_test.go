@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/history/historytest"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/shelltest"
 	"github.com/quorate/quorate/test/testenv"
@@ -24,7 +25,7 @@ func TestPrintedCommandsCanBeCopied(t *testing.T) {
 			t.Errorf("%q: no %q in\n%s", want, label, output)
 			return
 		}
-		c, rest, err := rootCommand(&globals{}).Find(shelltest.Words(t, line)[1:])
+		c, rest, err := rootCommand(&cmdutil.Globals{}).Find(shelltest.Words(t, line)[1:])
 		if err == nil {
 			err = c.ParseFlags(rest)
 		}
@@ -55,10 +56,5 @@ func TestPrintedCommandsCanBeCopied(t *testing.T) {
 		if name == "remove" || name == "-x" || name == "a!b" { // `quorate why` parses its argument as a host, so test only names that it accepts
 			check(running("why", "--", name), "To inspect it: ", "quorate workers", "", name)
 		}
-	}
-	file := t.TempDir() + "/my $(key).pem"
-	_, line, _ := strings.Cut(permissionAdvice(file, "ops", "ops"), "read it: ")
-	if got := shelltest.Words(t, line); !slices.Equal(got, []string{"chown", "ops:", file}) {
-		t.Errorf("%s: %q", line, got)
 	}
 }

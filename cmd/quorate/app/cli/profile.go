@@ -3,13 +3,15 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/client"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -25,12 +27,12 @@ type savedProfile struct {
 	Bytes int    `json:"bytes"`
 }
 
-func profileCommand(g *globals) *cobra.Command {
+func profileCommand(g *cmdutil.Globals) *cobra.Command {
 	var duration time.Duration
 	c := &cobra.Command{
 		Use:     "profile cpu|heap|mutex|goroutine FILE",
 		Short:   "Save a Go profile of a replica to a file",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Long: `A profile shows where one replica spends CPU time (cpu), holds memory (heap) or
 waits for locks (mutex), or what its goroutines are doing (goroutine). Read it
 with ` + "`go tool pprof`" + `. It contains function names and counts, but no request data
@@ -48,40 +50,40 @@ or secrets. The command needs the admin role.`,
 			kind, file := args[0], args[1]
 			request, period, err := profileRequest(kind, duration)
 			if err != nil {
-				return usageError{err}
+				return exit.Usage(err)
 			}
 			if period == 0 && cmd.Flags().Changed("duration") {
-				return usageError{fmt.Errorf("--duration applies only to cpu and mutex; a %s profile shows one moment", kind)}
+				return exit.Usagef("--duration applies only to cpu and mutex; a %s profile shows one moment", kind)
 			}
 			if file == "-" {
-				return usageError{errors.New("a profile cannot be written to the standard output; give the name of a file")}
+				return exit.Usagef("a profile cannot be written to the standard output; give the name of a file")
 			}
 			if err := fsutil.CheckWritable(file); err != nil {
-				return fmt.Errorf("profile: %w", withMkdirHint(err, file))
+				return fmt.Errorf("profile: %w", cmdutil.WithMkdirHint(err, file))
 			}
-			if period > 0 && g.output != "json" {
-				fmt.Fprintf(g.stderr, "Recording for %s.\n", textfmt.Duration(period))
+			if period > 0 && g.Format != "json" {
+				fmt.Fprintf(g.Stderr, "Recording for %s.\n", textfmt.Duration(period))
 			}
-			g.client.http.Timeout = period + stateTimeout
-			profile, err := g.client.Do(cmd.Context(), request)
+			g.Client.HTTP.Timeout = period + client.StateTimeout
+			profile, err := g.Client.Do(cmd.Context(), request)
 			if err != nil {
 				return fmt.Errorf("profile: %w", err)
 			}
 			if !bytes.HasPrefix(profile, []byte(gzipMagic)) {
-				return fmt.Errorf("profile: %w", g.client.notAdminAPIError())
+				return fmt.Errorf("profile: %w", g.Client.NotAdminAPIError())
 			}
 			if err := fsutil.WriteAtomically(file, profile); err != nil {
 				return fmt.Errorf("profile: %w", err)
 			}
-			if g.output == "json" {
-				return json.NewEncoder(g.stdout).Encode(savedProfile{Kind: kind, File: file, Bytes: len(profile)})
+			if g.Format == "json" {
+				return json.NewEncoder(g.Stdout).Encode(savedProfile{Kind: kind, File: file, Bytes: len(profile)})
 			}
-			fmt.Fprintf(g.stdout, "%s: %s profile of %s, %s\n", file, kind, g.client.addr, textfmt.Size(int64(len(profile))))
+			fmt.Fprintf(g.Stdout, "%s: %s profile of %s, %s\n", file, kind, g.Client.Addr, textfmt.Size(int64(len(profile))))
 			return nil
 		},
 	}
 	c.Flags().DurationVar(&duration, "duration", api.DefaultProfileSeconds*time.Second, "`TIME` to record a cpu or mutex profile, from 1s to 5m")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/google/pprof/profile"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -71,11 +72,11 @@ func TestProfileReportsWhatItHasSaved(t *testing.T) {
 		io.WriteString(w, gzipMagic)
 	})
 	runStubbed(t, []stubbedCommand{
-		{"profile cpu out --duration 2s", stubs{on(api.GetCPUProfile, gzipMagic)}, 0, "Recording for 2s.\nout: cpu profile of lb1, 2 B\n"},
-		{"profile heap out", stubs{on(api.GetHeapProfile, gzipMagic)}, 0, "out: heap profile of lb1, 2 B\n"},
-		{"profile heap out", stubs{on(api.GetHeapProfile, "<html>")}, 1, "quorate: profile: lb1 responded, but not with quorate's admin API\n...\n"},
+		{"profile cpu out --duration 2s", clitest.Stubs{clitest.On(api.GetCPUProfile, gzipMagic)}, 0, "Recording for 2s.\nout: cpu profile of lb1, 2 B\n"},
+		{"profile heap out", clitest.Stubs{clitest.On(api.GetHeapProfile, gzipMagic)}, 0, "out: heap profile of lb1, 2 B\n"},
+		{"profile heap out", clitest.Stubs{clitest.On(api.GetHeapProfile, "<html>")}, 1, "quorate: profile: lb1 responded, but not with quorate's admin API\n...\n"},
 		{"profile heap out", nil, 1, "quorate: profile: lb1: refused\n"},
-		{"profile cpu out -o json", stubs{on(api.GetCPUProfile, gzipMagic)}, 0, `{"kind":"cpu","file":"out","bytes":2}` + "\n"},
-		{"profile heap blocked", stubs{on(api.GetHeapProfile, blockFile)}, 1, "quorate: profile: ...blocked...\n"},
+		{"profile cpu out -o json", clitest.Stubs{clitest.On(api.GetCPUProfile, gzipMagic)}, 0, `{"kind":"cpu","file":"out","bytes":2}` + "\n"},
+		{"profile heap blocked", clitest.Stubs{clitest.On(api.GetHeapProfile, blockFile)}, 1, "quorate: profile: ...blocked...\n"},
 	})
 }

@@ -1,27 +1,29 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/output"
 	"github.com/quorate/quorate/cmd/quorate/app/server"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
-	"github.com/spf13/cobra"
 )
 
-func recoverCommand(g *globals) *cobra.Command {
+func recoverCommand(g *cmdutil.Globals) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:     "recover",
 		Short:   "Recover from permanent quorum loss by forming a new cluster",
-		GroupID: groupCluster,
+		GroupID: cmdutil.GroupCluster,
 		Long: `Stop the surviving replica, run this command on its host, then start the
 replica. It becomes the only member of a new cluster and keeps its state. The
 others can join with empty data directories. The command fails if another member
@@ -36,23 +38,23 @@ other replicas are only partitioned, you get two clusters (split brain).`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
-	g.addConfigFlags(c)
-	g.addOutputFlag(c)
+	g.AddConfigFlags(c)
+	g.AddOutputFlag(c)
 	return c
 }
 
-func runRecover(ctx context.Context, g *globals, yes bool) (err error) {
-	if !yes && !g.canPrompt() {
-		return usageError{errors.New("recover: --yes is required without a terminal, because changes that this replica has not received will be lost")}
+func runRecover(ctx context.Context, g *cmdutil.Globals, yes bool) (err error) {
+	if !yes && !g.CanPrompt() {
+		return exit.Usagef("recover: --yes is required without a terminal, because changes that this replica has not received will be lost")
 	}
-	conf, err := g.loadConfig()
+	conf, err := g.LoadConfig()
 	if err != nil {
 		return err
 	}
 	if conf.Standalone() {
 		return errors.New("recover: this replica is standalone, so there is nothing to recover; start it normally")
 	}
-	o, err := g.serverOptions(conf)
+	o, err := serverOptions(g, conf)
 	if err != nil {
 		return err
 	}
@@ -62,7 +64,7 @@ func runRecover(ctx context.Context, g *globals, yes bool) (err error) {
 		return fmt.Errorf("recover: %w", err)
 	}
 	defer func() { err = errors.Join(err, survivor.Close()) }()
-	p := textfmt.NewProgress(g.stderr)
+	p := textfmt.NewProgress(g.Stderr)
 	found, err := survivor.Survey(ctx, func(left time.Duration) { p.Say("looking for the other replicas, %s left", textfmt.Duration(left)) })
 	p.End()
 	if err != nil {
@@ -81,31 +83,19 @@ func runRecover(ctx context.Context, g *globals, yes bool) (err error) {
 	if !yes {
 		question += " Form a new cluster from " + found.Name + "? [y/N]"
 	}
-	fmt.Fprint(g.stderr, strings.Join(textfmt.Wrap(question, 78), "\n"), " ")
+	fmt.Fprint(g.Stderr, strings.Join(textfmt.Wrap(question, 78), "\n"), " ")
 	if yes {
-		fmt.Fprintln(g.stderr)
-	} else if err := readConfirmation(ctx, g.stdin); err != nil {
+		fmt.Fprintln(g.Stderr)
+	} else if err := output.ReadConfirmation(ctx, g.Stdin); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	id, err := survivor.Recover()
 	if err != nil {
 		return err
 	}
-	if g.output == "json" {
-		return json.NewEncoder(g.stdout).Encode(map[string]any{"cluster": id, "replica": found.Name, "index": found.Index})
+	if g.Format == "json" {
+		return json.NewEncoder(g.Stdout).Encode(map[string]any{"cluster": id, "replica": found.Name, "index": found.Index})
 	}
-	fmt.Fprintf(g.stdout, "Cluster %s formed from %s. Start this replica now.\nOther replicas can join with an empty data directory.\n", textfmt.ShortID(id), found.Name)
+	fmt.Fprintf(g.Stdout, "Cluster %s formed from %s. Start this replica now.\nOther replicas can join with an empty data directory.\n", textfmt.ShortID(id), found.Name)
 	return nil
-}
-
-// readConfirmation reads one line from stdin. It returns nil for "y" or "yes", and an error
-// otherwise.
-func readConfirmation(ctx context.Context, stdin io.Reader) error {
-	return interruptible(ctx, func() error {
-		line, _ := bufio.NewReader(stdin).ReadString('\n')
-		if answer := strings.ToLower(strings.TrimSpace(line)); answer != "y" && answer != "yes" {
-			return errors.New("nothing was changed")
-		}
-		return nil
-	})
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"testing"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/output"
 )
 
 func TestPromptCanBeInterrupted(t *testing.T) {
@@ -12,7 +14,7 @@ func TestPromptCanBeInterrupted(t *testing.T) {
 	defer keys.Close()
 	ctx, ctrlC := context.WithCancel(t.Context())
 	ctrlC()
-	if err := readConfirmation(ctx, terminal); !errors.Is(err, context.Canceled) {
+	if err := output.ReadConfirmation(ctx, terminal); !errors.Is(err, context.Canceled) {
 		t.Errorf("confirmed: %v, want the end of ctx", err)
 	}
 }

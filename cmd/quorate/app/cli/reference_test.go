@@ -8,10 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin/control/history"
-	"github.com/quorate/quorate/test/golden"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/admin/control/history"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/test/golden"
 )
 
 const referenceIntro = `# CLI reference
@@ -42,16 +44,29 @@ func sharedFlagGroups() []flagGroup {
 		add(c)
 		return flagGroup{name, c.Flags()}
 	}
-	g := new(globals)
+	g := new(cmdutil.Globals)
 	return []flagGroup{
-		group("Output", g.addOutputFlag),
-		group("Connection", g.addClientFlags),
-		group("Configuration", g.addConfigFlags),
-		group("Pager", g.addPagerFlag),
-		group("Filter", new(eventFilter).addFlags),
-		group("Target", func(c *cobra.Command) { new(holdTarget).addFlags(g, c) }),
-		group("Drain and hold", new(holdTarget).addWithdrawalFlags),
-		group("Request", new(requestFlags).addFlags),
+		group("Output", g.AddOutputFlag),
+		group("Connection", g.AddClientFlags),
+		group("Configuration", g.AddConfigFlags),
+		group("Pager", g.AddPagerFlag),
+		group("Filter", new(cmdutil.EventFilter).AddFlags),
+		group("Target", flagsOfBoth("hold", "release")),
+		group("Drain and hold", flagsOfBoth("hold", "drain")),
+		group("Request", new(cmdutil.RequestFlags).AddFlags),
+	}
+}
+
+// flagsOfBoth returns a function that adds the flags that two commands have with the same meaning.
+func flagsOfBoth(first, second string) func(*cobra.Command) {
+	root := rootCommand(new(cmdutil.Globals))
+	others := mustFindCommand(root, second).Flags()
+	return func(c *cobra.Command) {
+		mustFindCommand(root, first).Flags().VisitAll(func(f *pflag.Flag) {
+			if other := others.Lookup(f.Name); other != nil && other.Usage == f.Usage {
+				c.Flags().AddFlag(f)
+			}
+		})
 	}
 }
 
@@ -134,7 +149,7 @@ func TestCLIReference(t *testing.T) {
 	for _, g := range groups {
 		fmt.Fprintf(&page, "\n### %s flags\n%s", g.name, flagTable(g.flags, listed))
 	}
-	for _, c := range slices.DeleteFunc(allCommands(rootCommand(new(globals))), func(c *cobra.Command) bool {
+	for _, c := range slices.DeleteFunc(allCommands(rootCommand(new(cmdutil.Globals))), func(c *cobra.Command) bool {
 		return c.Hidden || c.Name() == "help" || c.Name() == "list" || (c.HasParent() && c.Parent().Name() == "completion")
 	}) {
 		writeCommandReference(&page, c, groups)

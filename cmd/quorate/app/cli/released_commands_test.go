@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 // runOffline runs a command line that needs no replica.
@@ -20,7 +23,7 @@ func TestReleasedCommandsAndFlagsStillParse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root, checked := rootCommand(new(globals)), 0
+	root, checked := rootCommand(new(cmdutil.Globals)), 0
 	for line := range strings.Lines(string(released)) {
 		if strings.HasPrefix(line, "#") {
 			continue
@@ -65,6 +68,6 @@ func TestRemovedSpellingsNameTheirReplacement(t *testing.T) {
 }
 
 func TestFindingAnUnknownCommandPanics(t *testing.T) {
-	defer func() { wantText(t, recover(), "no command replay absent") }()
-	mustFindCommand(rootCommand(new(globals)), "replay absent")
+	defer func() { clitest.WantText(t, recover(), "no command replay absent") }()
+	mustFindCommand(rootCommand(new(cmdutil.Globals)), "replay absent")
 }

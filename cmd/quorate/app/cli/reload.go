@@ -14,19 +14,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/server"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func reloadCommand(g *globals) *cobra.Command {
+func reloadCommand(g *cmdutil.Globals) *cobra.Command {
 	var logs bool
 	var pid int
 	c := &cobra.Command{
 		Use:     "reload",
 		Short:   "Reload the configuration of a running replica",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Long: `The replica at --addr rereads its configuration, certificates, tokens and
 secrets, as it does on SIGHUP. If they are invalid, the command fails and the
 replica keeps its current configuration. Other replicas are not affected. To
@@ -43,10 +45,10 @@ it.`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if logs {
-				return g.reopenLogs(cmd.Context())
+				return reopenLogs(cmd.Context(), g)
 			}
 			reload := func() (api.ReloadResult, []byte, error) {
-				return api.ReloadConfiguration.Call(cmd.Context(), g.client, endpoint.None{})
+				return api.ReloadConfiguration.Call(cmd.Context(), g.Client, endpoint.None{})
 			}
 			if cmd.Flags().Changed("pid") {
 				reload = func() (api.ReloadResult, []byte, error) { return reloadProcess(cmd.Context(), pid) }
@@ -57,30 +59,30 @@ it.`,
 			}
 			summary, incomplete := "Configuration reloaded.", error(nil)
 			if len(result.NeedsRestart)+len(result.IgnoredShared)+len(result.UnusableFiles) > 0 {
-				summary, incomplete = "Configuration reloaded, but not all of it is in effect.", exitCodeError(3)
+				summary, incomplete = "Configuration reloaded, but not all of it is in effect.", exit.Code(3)
 			}
-			if g.output == "json" {
-				return cmp.Or(g.printRaw(raw), incomplete)
+			if g.Format == "json" {
+				return cmp.Or(g.PrintRaw(raw), incomplete)
 			}
-			fmt.Fprintln(g.stdout, summary)
+			fmt.Fprintln(g.Stdout, summary)
 			if len(result.Changed) > 0 {
-				fmt.Fprintln(g.stdout, "Applied:", strings.Join(result.Changed, ", "))
+				fmt.Fprintln(g.Stdout, "Applied:", strings.Join(result.Changed, ", "))
 			}
 			if len(result.NeedsRestart) > 0 {
-				fmt.Fprintln(g.stdout, "Needs a restart:", strings.Join(result.NeedsRestart, ", "))
+				fmt.Fprintln(g.Stdout, "Needs a restart:", strings.Join(result.NeedsRestart, ", "))
 			}
 			if len(result.IgnoredShared) > 0 {
-				fmt.Fprintln(g.stdout, describeIgnoredShared("reload", result.IgnoredShared))
+				fmt.Fprintln(g.Stdout, describeIgnoredShared("reload", result.IgnoredShared))
 			}
 			for _, cause := range result.UnusableFiles {
-				fmt.Fprintf(g.stdout, "Not loaded: %s. The previous contents remain in use until the file is valid.\n", cause)
+				fmt.Fprintf(g.Stdout, "Not loaded: %s. The previous contents remain in use until the file is valid.\n", cause)
 			}
 			return incomplete
 		},
 	}
 	c.Flags().BoolVar(&logs, "logs", false, "only reopen the log files, after they have been rotated")
 	c.Flags().IntVar(&pid, "pid", 0, "reload the replica with this process `ID`, without the admin port")
-	g.addReplicaFlags(c)
+	g.AddReplicaFlags(c)
 	c.MarkFlagsMutuallyExclusive("pid", "logs")
 	c.MarkFlagsMutuallyExclusive("pid", "addr")
 	return c
@@ -101,7 +103,7 @@ const reloadSocketTimeout = time.Minute
 func reloadProcess(ctx context.Context, pid int) (api.ReloadResult, []byte, error) {
 	var response server.ReloadResponse
 	if pid <= 0 {
-		return response.Result, nil, usageError{errors.New("--pid must be the ID of the replica's process")}
+		return response.Result, nil, exit.Usagef("--pid must be the ID of the replica's process")
 	}
 	conn, err := hostenv.RequestReload(pid)
 	if err == nil {
@@ -135,10 +137,10 @@ func reloadBySignal(pid int) error {
 		"It may be restarting, or run an earlier version. Run quorate reload without --pid to see the result")
 }
 
-func (g *globals) reopenLogs(ctx context.Context) error {
-	_, raw, err := api.ReopenLogs.Call(ctx, g.client, endpoint.None{})
+func reopenLogs(ctx context.Context, g *cmdutil.Globals) error {
+	_, raw, err := api.ReopenLogs.Call(ctx, g.Client, endpoint.None{})
 	if err != nil {
 		return fmt.Errorf("reload: %w", err)
 	}
-	return g.printResult(raw, "Log files reopened.")
+	return g.PrintResult(raw, "Log files reopened.")
 }

@@ -15,16 +15,18 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func replicasCommand(g *globals) *cobra.Command {
+func replicasCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "replicas",
 		Short:   "List the cluster members, remove one or transfer leadership",
-		GroupID: groupCluster,
+		GroupID: cmdutil.GroupCluster,
 		Example: `  quorate replicas
   quorate replicas remove lb3
   quorate replicas transfer lb1`,
@@ -34,14 +36,14 @@ func replicasCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if g.output == "json" {
-				return json.NewEncoder(g.stdout).Encode(map[string]any{"replicas": s.Replicas})
+			if g.Format == "json" {
+				return json.NewEncoder(g.Stdout).Encode(map[string]any{"replicas": s.Replicas})
 			}
-			printMembers(g.stdout, s)
+			printMembers(g.Stdout, s)
 			return nil
 		},
 	}
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	c.AddCommand(removeCommand(g), transferCommand(g))
 	return c
 }
@@ -51,8 +53,8 @@ func printMembers(w io.Writer, s *api.Status) {
 	for _, r := range s.Replicas {
 		last = max(last, r.AppliedIndex)
 	}
-	zones := zoneColumn(s.Zones != nil)
-	t := textfmt.Table{Head: zones.insert("ZONE", "REPLICA", "ID", "ROLE", "VOTER", "LAG", "CLUSTER", "VERSION"), Right: map[string]bool{"LAG": true}}
+	zones := view.ZoneColumn(s.Zones != nil)
+	t := textfmt.Table{Head: zones.Insert("ZONE", "REPLICA", "ID", "ROLE", "VOTER", "LAG", "CLUSTER", "VERSION"), Right: map[string]bool{"LAG": true}}
 	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b api.Replica) int {
 		return cmp.Or(textfmt.Natural(a.Name, b.Name), textfmt.Natural(a.ID, b.ID))
 	})
@@ -64,7 +66,7 @@ func printMembers(w io.Writer, s *api.Status) {
 		if r.Reachable {
 			behind = strconv.FormatUint(last-r.AppliedIndex, 10)
 		}
-		t.Add(zones.insert(r.ShownZone(), name, textfmt.ShortID(r.ID), r.Role, textfmt.YesNo(r.Voter), behind,
+		t.Add(zones.Insert(r.ShownZone(), name, textfmt.ShortID(r.ID), r.Role, textfmt.YesNo(r.Voter), behind,
 			textfmt.Dash(r.Addresses.Cluster), textfmt.Dash(r.Version))...)
 	}
 	t.Print(w)
@@ -105,7 +107,7 @@ func printReplicaStopAdvice(w io.Writer, s *api.Status) {
 	fmt.Fprintln(w, strings.Join(textfmt.Wrap(line, 80), "\n"))
 }
 
-func removeCommand(g *globals) *cobra.Command {
+func removeCommand(g *cmdutil.Globals) *cobra.Command {
 	var reason string
 	var yes bool
 	c := &cobra.Command{
@@ -122,35 +124,35 @@ ID is permanently banned. The failure tolerance can also drop.`,
 		Example: "  quorate replicas remove lb3\n  quorate replicas remove 8b0e4c1a",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !yes && g.hasOperator() {
-				if err := g.confirmRemoval(cmd.Context(), args[0]); err != nil {
+			if !yes && g.HasOperator() {
+				if err := confirmRemoval(cmd.Context(), g, args[0]); err != nil {
 					return membershipError("replicas remove", args[0], err)
 				}
 			}
-			gone, raw, err := api.RemoveReplica.Call(cmd.Context(), g.client, api.RemoveReplicaRequest{Replica: args[0], Reason: reason})
+			gone, raw, err := api.RemoveReplica.Call(cmd.Context(), g.Client, api.RemoveReplicaRequest{Replica: args[0], Reason: reason})
 			if err != nil {
 				return membershipError("replicas remove", args[0], err)
 			}
-			if g.output == "json" {
-				return g.printRaw(raw)
+			if g.Format == "json" {
+				return g.PrintRaw(raw)
 			}
 			s, err := waitForRemoval(cmd.Context(), g, gone.ID)
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(g.stdout, removedText(gone, s))
+			fmt.Fprintln(g.Stdout, removedText(gone, s))
 			return nil
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
 // confirmRemoval prompts if the replica with the given name or ID prefix is running. It leaves an
 // unknown or ambiguous name for the server to reject.
-func (g *globals) confirmRemoval(ctx context.Context, nameOrID string) error {
+func confirmRemoval(ctx context.Context, g *cmdutil.Globals, nameOrID string) error {
 	s, _, err := fetchStatus(ctx, g, 0)
 	if err != nil {
 		return err
@@ -158,28 +160,18 @@ func (g *globals) confirmRemoval(ctx context.Context, nameOrID string) error {
 	for _, r := range s.Replicas {
 		matches := r.Name == nameOrID || strings.HasPrefix(r.ID, nameOrID)
 		if matches && r.Reachable {
-			return g.confirm(ctx, fmt.Sprintf("%s (%s) is running. It can rejoin only with an empty data directory.\nRemove it permanently?",
+			return g.Confirm(ctx, fmt.Sprintf("%s (%s) is running. It can rejoin only with an empty data directory.\nRemove it permanently?",
 				r.Name, textfmt.ShortID(r.ID)))
 		}
 	}
 	return nil
 }
 
-// removalName is admin.Status.RemovalName for the current status. Without a status it returns the
-// name, which the removal refuses if it is ambiguous.
-func (g *globals) removalName(ctx context.Context, name string) string {
-	s, _, err := fetchStatus(ctx, g, 0)
-	if err != nil {
-		return name
-	}
-	return s.RemovalName(name)
-}
-
 // waitForRemoval polls for up to ten seconds until the queried replica no longer lists the removed
 // one, and any available non-voter has been promoted. It returns a nil status if the queried
 // replica is the removed one or does not respond.
-func waitForRemoval(ctx context.Context, g *globals, gone string) (*api.Status, error) {
-	p := textfmt.NewProgress(g.stderr)
+func waitForRemoval(ctx context.Context, g *cmdutil.Globals, gone string) (*api.Status, error) {
+	p := textfmt.NewProgress(g.Stderr)
 	defer p.End()
 	for end := time.Now().Add(10 * time.Second); ; {
 		s, _, err := fetchStatus(ctx, g, 0)
@@ -223,7 +215,7 @@ func removedText(gone api.Removed, s *api.Status) string {
 		name, textfmt.Plural(gone.Voters, "voter", "voters"), textfmt.MayFail(gone.FailureTolerance), more)
 }
 
-func transferCommand(g *globals) *cobra.Command {
+func transferCommand(g *cmdutil.Globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:     "transfer [NAME|ID]",
@@ -236,18 +228,18 @@ func transferCommand(g *globals) *cobra.Command {
 			if len(args) == 1 {
 				q.To = args[0]
 			}
-			now, raw, err := api.TransferLeadership.Call(cmd.Context(), g.client, q)
+			now, raw, err := api.TransferLeadership.Call(cmd.Context(), g.Client, q)
 			if err != nil {
 				return membershipError("replicas transfer", q.To, err)
 			}
 			if now.Took == 0 {
-				return g.printResult(raw, "%s is already the leader (term %d).", now.Name, now.Term)
+				return g.PrintResult(raw, "%s is already the leader (term %d).", now.Name, now.Term)
 			}
-			return g.printResult(raw, "%s became the leader (term %d) after %s.", now.Name, now.Term, textfmt.Duration(time.Duration(now.Took*float64(time.Second))))
+			return g.PrintResult(raw, "%s became the leader (term %d) after %s.", now.Name, now.Term, textfmt.Duration(time.Duration(now.Took*float64(time.Second))))
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 

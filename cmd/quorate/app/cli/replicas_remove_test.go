@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 // serveMembers serves a status in which lb3 is down, and counts the removals.
@@ -33,13 +35,13 @@ func serveMembers(t *testing.T) (addr string, removals *atomic.Int32) {
 func TestRemovalOfARunningReplicaNeedsConfirmation(t *testing.T) {
 	addr, _ := serveMembers(t)
 	for replica, needsConfirmation := range map[string]bool{"lb2": true, "id2": true, "lb3": false, "unknown": false} {
-		g := &globals{addr: addr, stdin: strings.NewReader("y\n")} // no terminal, so a confirmation fails
-		client, err := g.newClient()
+		g := &cmdutil.Globals{Addr: addr, Stdin: strings.NewReader("y\n")} // no terminal, so a confirmation fails
+		client, err := g.NewClient(&g.Streams)
 		if err != nil {
 			t.Fatal(err)
 		}
-		g.client = client
-		if err := g.confirmRemoval(t.Context(), replica); (err != nil) != needsConfirmation {
+		g.Client = client
+		if err := confirmRemoval(t.Context(), g, replica); (err != nil) != needsConfirmation {
 			t.Errorf("%s: %v", replica, err)
 		}
 	}
@@ -69,7 +71,7 @@ func TestRemovalWaitsForTheEndOfTheMemberAndForAPromotion(t *testing.T) {
 		"no promotion occurs": {[]any{statusWith(2, spare)}, 10 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			g, _ := stubs{on(api.GetStatus, c.responses...)}.connect()
+			g, _ := clitest.Stubs{clitest.On(api.GetStatus, c.responses...)}.Connect()
 			began := time.Now()
 			status, err := waitForRemoval(t.Context(), g, "gone")
 			if took := time.Since(began); status == nil || err != nil || took != c.want {

@@ -15,6 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/client"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/requestlog"
@@ -22,13 +25,13 @@ import (
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func requestsCommand(g *globals) *cobra.Command {
+func requestsCommand(g *cmdutil.Globals) *cobra.Command {
 	var follow, inFlight, judged bool
 	text := map[string]*string{}
 	c := &cobra.Command{
 		Use:     "requests",
 		Short:   "List recent or running requests on all replicas",
-		GroupID: groupInspect,
+		GroupID: cmdutil.GroupInspect,
 		Long: `Searches the memory of all replicas, which needs neither the access log nor a
 quorum. Failed and slow requests are kept longer than successful ones. The
 newest request is printed last. Requires the drain role.`,
@@ -45,7 +48,7 @@ newest request is printed last. Requires the drain role.`,
 				}
 			}
 			if len(args) == 1 && !cmd.Flags().Changed("top") {
-				return usageError{textfmt.WithHint(fmt.Errorf("requests: unexpected argument %q", args[0]), "To explain one request: "+whyCommandLine(args[0]))}
+				return exit.Usage(textfmt.WithHint(fmt.Errorf("requests: unexpected argument %q", args[0]), "To explain one request: "+whyCommandLine(args[0])))
 			} else if len(args) == 1 {
 				v.Set("top", args[0])
 			}
@@ -58,20 +61,20 @@ newest request is printed last. Requires the drain role.`,
 			if follow {
 				v.Set("after", "start")
 			}
-			if err := g.checkRequestQuery(v); err != nil {
+			if err := checkRequestQuery(g, v); err != nil {
 				return err
 			}
 			if follow {
-				g.warnIfUnknownApplication(cmd.Context(), v.Get("context"))
-				return g.followRequests(cmd.Context(), v)
+				warnIfUnknownApplication(cmd.Context(), g, v.Get("context"))
+				return followRequests(cmd.Context(), g, v)
 			}
-			res, raw, err := g.searchRequests(cmd.Context(), v)
+			res, raw, err := searchRequests(cmd.Context(), g, v)
 			if err != nil {
 				return err
 			}
-			g.printRequestResult(&res, raw, v)
+			printRequestResult(g, &res, raw, v)
 			if len(res.Requests)+len(res.Paths) == 0 {
-				g.warnIfUnknownApplication(cmd.Context(), v.Get("context"))
+				warnIfUnknownApplication(cmd.Context(), g, v.Get("context"))
 			}
 			return nil
 		},
@@ -98,21 +101,21 @@ newest request is printed last. Requires the drain role.`,
 	f.BoolVar(&inFlight, "in-flight", false, "list running requests, oldest first, and what they are waiting for")
 	f.BoolVar(&judged, "judged", false, "leave out the failures that a rule with judge: false exempts")
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing new requests until interrupted")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
 // warnIfUnknownApplication warns if no worker has the application that a filter names. This is no
 // error, because its requests outlast its workers.
-func (g *globals) warnIfUnknownApplication(ctx context.Context, selector string) {
+func warnIfUnknownApplication(ctx context.Context, g *cmdutil.Globals, selector string) {
 	if selector == "" {
 		return
 	}
 	id := appid.Parse(selector).WithoutFinalSlash()
-	workers := g.knownWorkers(ctx) // also empty if the replica does not respond
-	err := checkApplicationExists(workers, id)
+	workers := g.KnownWorkers(ctx) // also empty if the replica does not respond
+	err := cmdutil.CheckApplicationExists(workers, id)
 	if err != nil && len(workers) > 0 {
-		g.printWarning(err.Error())
+		g.PrintWarning(err.Error())
 	}
 }
 
@@ -123,86 +126,80 @@ func whyCommandLine(id string) string {
 }
 
 // checkRequestQuery converts the times in v to those of the API, and validates all parameters.
-func (g *globals) checkRequestQuery(v url.Values) error {
+func checkRequestQuery(g *cmdutil.Globals, v url.Values) error {
 	for _, name := range []string{"since", "until"} {
 		if _, err := time.ParseDuration(v.Get(name)); err == nil || !v.Has(name) {
 			continue // each replica applies a duration to its own clock
 		}
-		m, err := g.momentFlag(name, v.Get(name))
+		m, err := g.MomentFlag(name, v.Get(name))
 		if err != nil {
 			return err
 		} else if m.Time.IsZero() {
-			return usageError{fmt.Errorf("--%s %q: must be a time, such as 10m or 14:05", name, v.Get(name))}
+			return exit.Usagef("--%s %q: must be a time, such as 10m or 14:05", name, v.Get(name))
 		}
 		v.Set(name, m.Time.Format(time.RFC3339Nano))
 	}
 	_, err := requestlog.ParseQuery(v, "", time.Now())
 	if wrong, ok := errors.AsType[*requestlog.ParameterError](err); ok && wrong.Name == "in_flight" {
-		return usageError{errors.New("--in-flight cannot be combined with --status, --outcome, --top or --follow")}
+		return exit.Usagef("--in-flight cannot be combined with --status, --outcome, --top or --follow")
 	} else if ok {
-		return usageError{fmt.Errorf("--%w", err)}
+		return exit.Usagef("--%w", err)
 	}
 	return nil
 }
 
 // searchRequests sends a query that checkRequestQuery has accepted.
-func (g *globals) searchRequests(ctx context.Context, v url.Values) (requestlog.Result, []byte, error) {
+func searchRequests(ctx context.Context, g *cmdutil.Globals, v url.Values) (requestlog.Result, []byte, error) {
 	var q api.RequestSearch
 	if err := endpoint.DecodeQuery(v, &q); err != nil {
-		return requestlog.Result{}, nil, usageError{err}
+		return requestlog.Result{}, nil, exit.Usage(err)
 	}
-	return api.SearchRequests.Call(ctx, g.client, q)
+	return api.SearchRequests.Call(ctx, g.Client, q)
 }
 
-func (g *globals) printRequestResult(res *requestlog.Result, raw []byte, v url.Values) {
-	t := g.newRequestTable(v.Has("in_flight"))
+func printRequestResult(g *cmdutil.Globals, res *requestlog.Result, raw []byte, v url.Values) {
+	t := newRequestTable(g, v.Has("in_flight"))
 	switch {
-	case g.output == "json":
-		g.stdout.Write(raw)
+	case g.Format == "json":
+		g.Stdout.Write(raw)
 	case len(res.Paths) > 0:
-		printPathTotals(g.stdout, res.Paths)
+		printPathTotals(g.Stdout, res.Paths)
 	case len(res.Requests) == 0:
-		fmt.Fprintln(g.stdout, "No requests match.")
+		fmt.Fprintln(g.Stdout, "No requests match.")
 	default:
-		g.printRequests(t, res.Requests)
+		printRequests(g, t, res.Requests)
 		if res.Matched > len(res.Requests) {
-			fmt.Fprintf(g.stderr, "Showing %d of %d matching requests. To see more, use --limit or a filter.\n", len(res.Requests), res.Matched)
+			fmt.Fprintf(g.Stderr, "Showing %d of %d matching requests. To see more, use --limit or a filter.\n", len(res.Requests), res.Matched)
 		}
-		if g.stderrTerminal() {
-			fmt.Fprintln(g.stderr, "To explain a request:", whyCommandLine(res.Requests[0].ID))
+		if g.StderrTerminal() {
+			fmt.Fprintln(g.Stderr, "To explain a request:", whyCommandLine(res.Requests[0].ID))
 		}
 	}
-	g.printNotes(res.Notes(g.timeZone()))
+	g.PrintNotes(res.Notes(g.TimeZone()))
 }
 
-func (g *globals) printNotes(notes []string) {
-	for _, note := range notes {
-		fmt.Fprintln(g.stderr, textfmt.Fold(g.stderr, textfmt.Plain(note), "  "))
-	}
-}
-
-func (g *globals) newRequestTable(inFlight bool) *textfmt.Table {
+func newRequestTable(g *cmdutil.Globals, inFlight bool) *textfmt.Table {
 	head := []string{"TIME", "ID", "REPLICA", "CLIENT", "STATUS", "DURATION", "WORKER", "REQUEST"}
 	if inFlight {
 		head = []string{"AGE", "ID", "REPLICA", "CLIENT", "WORKER", "WAITING FOR", "REQUEST"}
 	}
-	return &textfmt.Table{Head: head, Right: map[string]bool{"DURATION": true, "AGE": true}, Width: textfmt.Columns(g.stdout)}
+	return &textfmt.Table{Head: head, Right: map[string]bool{"DURATION": true, "AGE": true}, Width: textfmt.Columns(g.Stdout)}
 }
 
 // printRequests prints requests with the oldest first.
-func (g *globals) printRequests(t *textfmt.Table, list []requestlog.Request) {
+func printRequests(g *cmdutil.Globals, t *textfmt.Table, list []requestlog.Request) {
 	if len(list) > 0 && list[0].Waiting == "" {
 		slices.Reverse(list)
 	}
-	today := time.Now().In(g.timeZone()).Format(time.DateOnly + " ")
+	today := time.Now().In(g.TimeZone()).Format(time.DateOnly + " ")
 	for _, r := range list {
 		line := textfmt.Dash(r.Title())
 		if cause := r.Cause(); cause != "" {
 			line += " (" + cause + ")"
 		}
-		switch at := r.Time.In(g.timeZone()).Format(time.DateTime + ".000"); {
-		case g.output == "json":
-			g.printJSON(r)
+		switch at := r.Time.In(g.TimeZone()).Format(time.DateTime + ".000"); {
+		case g.Format == "json":
+			g.PrintJSON(r)
 		case r.Waiting != "":
 			t.Add(r.Duration.String(), r.ID, r.Replica, r.Client, textfmt.Dash(r.Worker), r.Waiting, line)
 		default:
@@ -210,7 +207,7 @@ func (g *globals) printRequests(t *textfmt.Table, list []requestlog.Request) {
 		}
 	}
 	if t.Len() > 0 {
-		t.Print(g.stdout)
+		t.Print(g.Stdout)
 	}
 }
 
@@ -224,29 +221,29 @@ func printPathTotals(w io.Writer, list []requestlog.PathTotal) {
 }
 
 // followRequests prints the latest requests, and then polls for new ones. It survives the restart of a replica.
-func (g *globals) followRequests(ctx context.Context, v url.Values) error {
-	t := g.newRequestTable(false)
+func followRequests(ctx context.Context, g *cmdutil.Globals, v url.Values) error {
+	t := newRequestTable(g, false)
 	var reported []string // the notes of the previous poll, which are not repeated
 	for first := true; ; first = false {
 		var notes []string
-		res, _, err := g.searchRequests(ctx, v)
+		res, _, err := searchRequests(ctx, g, v)
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && (first || statusCodeOf(err) != 0):
+		case err != nil && (first || client.StatusCodeOf(err) != 0):
 			return err
 		case err != nil:
 			notes = []string{err.Error() + "; retrying"}
 		default:
-			g.printRequests(t, res.Requests)
-			notes = (&requestlog.Result{Missing: res.Missing}).Notes(g.timeZone())
+			printRequests(g, t, res.Requests)
+			notes = (&requestlog.Result{Missing: res.Missing}).Notes(g.TimeZone())
 			if !first && (res.Matched > len(res.Requests) || !res.CompleteSince.IsZero()) {
 				notes = append(notes, "Some requests are not shown, because too many match. Use a narrower filter")
 			}
 			v.Set("after", cmp.Or(res.Next, "start"))
 			v.Set("limit", strconv.Itoa(requestlog.MaxLimit))
 		}
-		g.printNotes(slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return slices.Contains(reported, note) }))
+		g.PrintNotes(slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return slices.Contains(reported, note) }))
 		if reported = notes; syncutil.Sleep(ctx, 500*time.Millisecond) != nil {
 			return nil
 		}

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -23,11 +25,11 @@ const (
 	maxRestartSilence = 10 * time.Second
 )
 
-func restartCommand(g *globals) *cobra.Command {
+func restartCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "restart",
 		Short:   "Replace a replica's process without dropping connections",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Long: `The replica at --addr starts its program again, with its configuration file as
 it is now, and hands over its listeners. The old process stays for its requests
 and WebSockets, for at most replica.restart_drain_timeout. SIGUSR2 does the
@@ -40,7 +42,7 @@ container or a Windows service cannot restart in place.`,
 		Example: "  quorate restart\n  quorate restart --addr 10.0.0.12:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			result, raw, err := g.restart(cmd.Context())
+			result, raw, err := restart(cmd.Context(), g)
 			if err != nil {
 				return fmt.Errorf("restart: %w", err)
 			}
@@ -51,27 +53,27 @@ container or a Windows service cannot restart in place.`,
 			var incomplete error
 			if len(result.IgnoredShared) > 0 {
 				text += "\n" + describeIgnoredShared("restart", result.IgnoredShared)
-				incomplete = exitCodeError(3)
+				incomplete = exit.Code(3)
 			}
-			return cmp.Or(g.printResult(raw, text), incomplete)
+			return cmp.Or(g.PrintResult(raw, text), incomplete)
 		},
 	}
-	g.addReplicaFlags(c)
+	g.AddReplicaFlags(c)
 	return c
 }
 
 // restart restarts the replica, and returns the result if that is a success.
-func (g *globals) restart(ctx context.Context) (api.Restart, []byte, error) {
+func restart(ctx context.Context, g *cmdutil.Globals) (api.Restart, []byte, error) {
 	// A replica that hangs must not get the long timeout.
-	if _, _, err := api.GetRestart.Call(ctx, g.client, endpoint.None{}); err != nil {
+	if _, _, err := api.GetRestart.Call(ctx, g.Client, endpoint.None{}); err != nil {
 		return api.Restart{}, nil, err
 	}
-	usual := g.client.http.Timeout
-	g.client.http.Timeout = restartTimeout
-	result, raw, err := api.RestartReplica.Call(ctx, g.client, api.RestartRequest{Wait: "true"})
-	g.client.http.Timeout = usual
+	usual := g.Client.HTTP.Timeout
+	g.Client.HTTP.Timeout = restartTimeout
+	result, raw, err := api.RestartReplica.Call(ctx, g.Client, api.RestartRequest{Wait: "true"})
+	g.Client.HTTP.Timeout = usual
 	if err == nil && result.State == api.RestartRunning { // for example, one of the two processes runs 0.9.0
-		result, raw, err = g.awaitRestart(ctx, result.Started)
+		result, raw, err = awaitRestart(ctx, g, result.Started)
 	}
 	if err == nil && result.State != api.RestartDone {
 		err = textfmt.WithHint(errors.New(result.Error), "The previous process keeps running. Correct the cause, and repeat the command")
@@ -80,12 +82,12 @@ func (g *globals) restart(ctx context.Context) (api.Restart, []byte, error) {
 }
 
 // awaitRestart polls for the result of the restart that has started at the given time.
-func (g *globals) awaitRestart(ctx context.Context, started time.Time) (api.Restart, []byte, error) {
+func awaitRestart(ctx context.Context, g *cmdutil.Globals, started time.Time) (api.Restart, []byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, restartTimeout, errors.New("it has not finished: see the replica's log"))
 	defer cancel()
 	var silence time.Duration // a request that waits in the listener's queue does not count
 	for syncutil.Sleep(ctx, restartPollInterval) == nil {
-		restart, raw, err := api.GetRestart.Call(ctx, g.client, endpoint.None{})
+		restart, raw, err := api.GetRestart.Call(ctx, g.Client, endpoint.None{})
 		switch {
 		case err != nil && silence >= maxRestartSilence:
 			return restart, nil, textfmt.WithHint(fmt.Errorf("the result is unknown: %w", err),

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 func TestRestartSucceedsOnlyIfTheWholeFileIsInEffect(t *testing.T) {
@@ -26,7 +27,7 @@ func TestRestartSucceedsOnlyIfTheWholeFileIsInEffect(t *testing.T) {
 		{failed, done, 1, "unknown key"},
 		{running, failed, 1, "keeps running"},
 	} {
-		addr := stubs{on(api.RestartReplica, c.response), on(api.GetRestart, c.polled)}.start(t)
+		addr := clitest.Stubs{clitest.On(api.RestartReplica, c.response), clitest.On(api.GetRestart, c.polled)}.Start(t)
 		runOffline("restart --addr "+addr).want(t, c.code, c.want)
 	}
 }

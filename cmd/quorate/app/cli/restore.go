@@ -12,16 +12,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/client"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
 
-func restoreCommand(g *globals) *cobra.Command {
+func restoreCommand(g *cmdutil.Globals) *cobra.Command {
 	var yes, dryRun bool
 	c := &cobra.Command{
 		Use:     "restore FILE",
 		Short:   "Replace the cluster state with a backup",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Long: `Shows the changes and prompts for confirmation. The membership, voter count and
 cluster ID are kept. Running workers keep their registrations, and restored
 workers that no longer run are eventually removed. Anything that cannot be
@@ -38,52 +41,52 @@ lost on all replicas. Run "quorate backup" first.`,
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
 			}
-			g.client.http.Timeout = stateTimeout
-			would, raw, err := api.RestoreBackup.Call(cmd.Context(), g.client, api.RestoreRequest{Backup: b, DryRun: true})
+			g.Client.HTTP.Timeout = client.StateTimeout
+			would, raw, err := api.RestoreBackup.Call(cmd.Context(), g.Client, api.RestoreRequest{Backup: b, DryRun: true})
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
 			}
 			preview := restoreLines(would)
 			if len(preview) > 0 {
-				fmt.Fprintf(g.stderr, "%s: %s, last changed %s ago\n", args[0], has, textfmt.Duration(time.Since(has.Time)))
-				printRestoreLines(g.stderr, preview)
+				fmt.Fprintf(g.Stderr, "%s: %s, last changed %s ago\n", args[0], has, textfmt.Duration(time.Since(has.Time)))
+				printRestoreLines(g.Stderr, preview)
 			}
 			if len(would.Changes) > 0 && !dryRun {
 				if !yes {
-					if err := g.confirm(cmd.Context(), "Restore this backup?"); err != nil {
+					if err := g.Confirm(cmd.Context(), "Restore this backup?"); err != nil {
 						return fmt.Errorf("restore: %w", err)
 					}
 				}
-				would, raw, err = api.RestoreBackup.Call(cmd.Context(), g.client, api.RestoreRequest{Backup: b})
+				would, raw, err = api.RestoreBackup.Call(cmd.Context(), g.Client, api.RestoreRequest{Backup: b})
 				if err != nil {
 					return fmt.Errorf("restore: %w", err)
 				}
 				if done := restoreLines(would); len(done) > 0 && !slices.Equal(done, preview) {
-					fmt.Fprintln(g.stderr, "The cluster has changed since the preview. The result is:")
-					printRestoreLines(g.stderr, done)
+					fmt.Fprintln(g.Stderr, "The cluster has changed since the preview. The result is:")
+					printRestoreLines(g.Stderr, done)
 				}
 			}
-			g.warnUnconfirmed(would.Unconfirmed)
+			g.WarnUnconfirmed(would.Unconfirmed)
 			skipped := ""
 			if n := len(would.Skipped); n > 0 {
 				skipped = fmt.Sprintf(" Not restored: %s.", textfmt.Plural(n, "item", "items"))
 			}
 			switch {
-			case g.output == "json":
-				_, err = g.stdout.Write(raw)
+			case g.Format == "json":
+				_, err = g.Stdout.Write(raw)
 			case dryRun:
-				fmt.Fprintf(g.stdout, "Dry run. The restore would make %s.%s\n", textfmt.Plural(len(would.Changes), "change", "changes"), skipped)
+				fmt.Fprintf(g.Stdout, "Dry run. The restore would make %s.%s\n", textfmt.Plural(len(would.Changes), "change", "changes"), skipped)
 			case would.Index == 0:
-				fmt.Fprintln(g.stdout, "No change."+skipped)
+				fmt.Fprintln(g.Stdout, "No change."+skipped)
 			default:
-				fmt.Fprintf(g.stdout, "Restored at index %d: %s.%s\n", would.Index, textfmt.Plural(len(would.Changes), "change", "changes"), skipped)
+				fmt.Fprintf(g.Stdout, "Restored at index %d: %s.%s\n", would.Index, textfmt.Plural(len(would.Changes), "change", "changes"), skipped)
 			}
 			return err
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; required without a terminal")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect without changing anything")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
@@ -105,7 +108,7 @@ func restoreLines(r api.Restored) []string {
 		lines = append(lines, "! not restored: "+s)
 	}
 	for _, name := range r.Impact {
-		lines = append(lines, "! "+describeImpact(name))
+		lines = append(lines, "! "+view.DescribeImpact(name))
 	}
 	if r.Diff != "" {
 		lines = append(lines, strings.Split("\n"+strings.TrimSuffix(r.Diff, "\n"), "\n")...)
@@ -113,7 +116,7 @@ func restoreLines(r api.Restored) []string {
 	return lines
 }
 
-// backupLimit is admin.MaxBackupBytes formatted for messages.
+// backupLimit is api.MaxBackupBytes formatted for messages.
 var backupLimit = fmt.Sprintf("%d MiB", api.MaxBackupBytes>>20)
 
 // loadBackup reads and validates a backup file. It stops reading as soon as it finds that the file

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 func TestLoadBackupValidatesFile(t *testing.T) {
@@ -42,8 +43,8 @@ func TestRestoreReportsARefusalAfterItsPreview(t *testing.T) {
 		t.Fatal(err)
 	}
 	runStubbed(t, []stubbedCommand{
-		{"backup state.qb", stubs{on(api.GetBackup, backup.String())}, 0, "state.qb: index 7, 0 workers, ...\n"},
-		{"restore state.qb --yes", stubs{on(api.RestoreBackup, api.Restored{Changes: []string{"- w1"}}, 409)}, 1,
+		{"backup state.qb", clitest.Stubs{clitest.On(api.GetBackup, backup.String())}, 0, "state.qb: index 7, 0 workers, ...\n"},
+		{"restore state.qb --yes", clitest.Stubs{clitest.On(api.RestoreBackup, api.Restored{Changes: []string{"- w1"}}, 409)}, 1,
 			"state.qb: index 7, ...\n- w1\nquorate: restore: lb1: refused\n"},
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -69,5 +70,5 @@ func TestBalancerOnAnOlderReplicaSuggestsAnUpgrade(t *testing.T) {
 	reject := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, `{"code": "invalid_request", "detail": "unknown field \"balancer\"", "field": "balancer"}`, http.StatusBadRequest)
 	})
-	runOffline("rollout pause /shop --balancer stage --addr "+stubs{on(api.PauseRollout, reject)}.start(t)).want(t, 2, "older version")
+	runOffline("rollout pause /shop --balancer stage --addr "+clitest.Stubs{clitest.On(api.PauseRollout, reject)}.Start(t)).want(t, 2, "older version")
 }

@@ -7,16 +7,17 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
-	w := shopWorker("w1")
+	w := clitest.ShopWorker("w1")
 	w.Contexts[0].NotLive = true
-	replica := func(responds *bool) stubs {
+	replica := func(responds *bool) clitest.Stubs {
 		now := api.Readiness{Route: "w1", Losing: []api.LosingVersion{{Context: "/shop"}}, Responds: responds}
-		return stubs{on(api.ReleaseWorker, "{}"), listing(w), on(api.GetWorkerReadiness, now)}
+		return clitest.Stubs{clitest.On(api.ReleaseWorker, "{}"), clitest.Listing(w), clitest.On(api.GetWorkerReadiness, now)}
 	}
 	const released = "w1 is released...\n/shop gets no new sessions there...\n"
 	const release = "release w1 --wait --timeout 1ns"

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
@@ -102,11 +101,4 @@ func TestRolloutCommands(t *testing.T) {
 		}
 		runAgainst(s, "rollout finish /bad").want(t, 0, "No new sessions for bad-new")
 	})
-}
-
-func TestRolloutInDoubtIsNotToBePromoted(t *testing.T) {
-	r := api.Rollout{Context: "/shop", State: "running", Manual: true, Waiting: "only an operator promotes it", Doubt: "the error rate is 97%"}
-	if got := describeRollout(&r); strings.Contains(got, "rollout promote") || !strings.Contains(got, r.Doubt) || !strings.Contains(got, "rollout rollback /shop") {
-		t.Errorf("got:\n%s", got)
-	}
 }

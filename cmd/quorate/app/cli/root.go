@@ -2,25 +2,20 @@ package cli
 
 import (
 	"errors"
-	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/configcmd"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/demo"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/deploy"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/replay"
 )
 
-const (
-	groupStart    = "start"
-	groupInspect  = "look"
-	groupChange   = "change"
-	groupHistory  = "history"
-	groupCluster  = "cluster"
-	groupMaintain = "maintain"
-)
-
-func rootCommand(g *globals) *cobra.Command {
+func rootCommand(g *cmdutil.Globals) *cobra.Command {
 	showVersion := false
 	root := &cobra.Command{
 		Use:   "quorate",
@@ -33,42 +28,42 @@ the replicas share the registrations through Raft.`,
   quorate status`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		Args:          unknownCommand,
+		Args:          cmdutil.UnknownCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if showVersion {
-				return writeVersion(g.stdout)
+				return writeVersion(g.Stdout)
 			}
 			return cmd.Help()
 		},
 	}
 	root.Flags().BoolVar(&showVersion, "version", false, "show version information")
-	root.SetOut(g.stdout)
-	root.SetErr(g.stderr)
+	root.SetOut(g.Stdout)
+	root.SetErr(g.Stderr)
 	root.AddGroup(
-		&cobra.Group{ID: groupStart, Title: "Setup commands:"},
-		&cobra.Group{ID: groupInspect, Title: "Inspection commands:"},
-		&cobra.Group{ID: groupChange, Title: "Traffic control commands:"},
-		&cobra.Group{ID: groupHistory, Title: "History commands:"},
-		&cobra.Group{ID: groupCluster, Title: "Cluster commands:"},
-		&cobra.Group{ID: groupMaintain, Title: "Maintenance commands:"},
+		&cobra.Group{ID: cmdutil.GroupStart, Title: "Setup commands:"},
+		&cobra.Group{ID: cmdutil.GroupInspect, Title: "Inspection commands:"},
+		&cobra.Group{ID: cmdutil.GroupChange, Title: "Traffic control commands:"},
+		&cobra.Group{ID: cmdutil.GroupHistory, Title: "History commands:"},
+		&cobra.Group{ID: cmdutil.GroupCluster, Title: "Cluster commands:"},
+		&cobra.Group{ID: cmdutil.GroupMaintain, Title: "Maintenance commands:"},
 	)
-	root.SetHelpCommandGroupID(groupMaintain)
-	root.SetCompletionCommandGroupID(groupMaintain)
+	root.SetHelpCommandGroupID(cmdutil.GroupMaintain)
+	root.SetCompletionCommandGroupID(cmdutil.GroupMaintain)
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		args := c.Flags().Args()
-		if len(args) > 0 && (c == root || len(suggestCommands(c, args[0])) > 0) { // a misspelled command explains the unknown flag
-			return usageError{unknownCommand(c, args)}
+		if len(args) > 0 && (c == root || len(cmdutil.SuggestCommands(c, args[0])) > 0) { // a misspelled command explains the unknown flag
+			return exit.Usage(cmdutil.UnknownCommand(c, args))
 		}
 		if similar := suggestFlags(c, err); len(similar) > 0 {
-			return usageError{fmt.Errorf("%w; did you mean %s?", err, strings.Join(similar, " or "))}
+			return exit.Usagef("%w; did you mean %s?", err, strings.Join(similar, " or "))
 		}
-		return usageError{err}
+		return exit.Usage(err)
 	})
-	root.PersistentFlags().BoolVar(&g.noColor, "no-color", false, "disable colored output")
+	root.PersistentFlags().BoolVar(&g.NoColor, "no-color", false, "disable colored output")
 	root.AddCommand(
 		serveCommand(g),
 		agentCommand(g),
-		demoCommand(g),
+		demo.Command(g),
 		initCommand(g),
 		secretCommand(g),
 
@@ -84,14 +79,14 @@ the replicas share the registrations through Raft.`,
 		hostsCommand(g),
 		healthCommand(g),
 
-		drainCommand(g),
-		holdCommand(g),
-		releaseCommand(g),
-		rolloutCommand(g),
+		deploy.DrainCommand(g),
+		deploy.HoldCommand(g),
+		deploy.ReleaseCommand(g),
+		deploy.RolloutCommand(g),
 
-		replayCommand(g),
+		replay.Command(g),
 
-		configCommand(g),
+		configcmd.Command(g),
 		reloadCommand(g),
 		restartCommand(g),
 		tokensCommand(g),
@@ -107,51 +102,10 @@ the replicas share the registrations through Raft.`,
 		checkLogCommand(g),
 	)
 	addListCommands(root)
-	g.addCompletions(root)
+	addCompletions(g, root)
 	wrapArgs(root)
 	setUpHelp(root)
 	return root
-}
-
-// unknownCommand rejects the arguments of a command that has only subcommands, and suggests similar commands.
-func unknownCommand(root *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	suggestion := ""
-	if similar := suggestCommands(root, args[0]); len(similar) > 0 {
-		suggestion = "; did you mean " + strings.Join(similar, " or ") + "?"
-	}
-	return fmt.Errorf("unknown command %q for %q%s", args[0], root.CommandPath(), suggestion)
-}
-
-// suggestCommands returns the subcommands that the user may have meant. A command that lists the
-// name in SuggestFor is the only result, because a similar name can mean the opposite, as "drain"
-// does for "undrain". A top-level command that was typed as a subcommand has its full name.
-func suggestCommands(parent *cobra.Command, name string) []string {
-	for _, c := range parent.Commands() {
-		if slices.Contains(c.SuggestFor, strings.ToLower(name)) {
-			return []string{c.Name()}
-		}
-	}
-	var nested []string
-	for _, c := range parent.Commands() {
-		for _, sub := range c.Commands() {
-			if slices.Contains(sub.SuggestFor, strings.ToLower(name)) {
-				nested = append(nested, c.Name()+" "+sub.Name())
-			}
-		}
-	}
-	if nested != nil {
-		return nested
-	}
-	for _, c := range parent.Root().Commands() {
-		if parent.HasSubCommands() && c != parent && c.Name() == name {
-			return []string{strconv.Quote(c.CommandPath())}
-		}
-	}
-	parent.SuggestionsMinimumDistance = 2
-	return parent.SuggestionsFor(name)
 }
 
 // flagSynonyms maps names that users may try to the flag with that meaning.
@@ -182,16 +136,16 @@ func wrapArgs(c *cobra.Command) {
 	if check := c.Args; check != nil {
 		c.Args = func(cmd *cobra.Command, args []string) error {
 			if err := cmd.ValidateFlagGroups(); err != nil {
-				return usageError{err}
+				return exit.Usage(err)
 			}
 			err := check(cmd, args)
 			switch {
 			case err == nil:
 				return nil
-			case len(args) > 0 && len(suggestCommands(cmd, args[0])) > 0:
-				return usageError{unknownCommand(cmd, args)}
+			case len(args) > 0 && len(cmdutil.SuggestCommands(cmd, args[0])) > 0:
+				return exit.Usage(cmdutil.UnknownCommand(cmd, args))
 			}
-			return usageError{err}
+			return exit.Usage(err)
 		}
 	}
 	for _, sub := range c.Commands() {

@@ -11,9 +11,13 @@ import (
 	"runtime/debug"
 	"syscall"
 
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/output"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/spf13/cobra"
 )
 
 // Main runs the command line of this process and returns its exit code. linkedVersion and
@@ -34,28 +38,28 @@ func Main(linkedVersion, linkedRevision string) int {
 func runContext(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	var current connection
-	edit := func(text string) string { return current.addToSuggestions(text) }
+	var current cmdutil.Connection
+	edit := func(text string) string { return current.AddToSuggestions(text) }
 	// Escape control characters, so that names from workers and operators cannot control the
 	// terminal.
-	g := &globals{stdin: stdin, stderr: &textfmt.Stream{Writer: stderr, Edit: edit}}
-	g.stdout = &textfmt.Stream{Writer: stdout, Edit: edit, Exact: func() bool { return g.output == "json" }}
+	g := &cmdutil.Globals{Stdin: stdin, Stderr: &textfmt.Stream{Writer: stderr, Edit: edit}}
+	g.Stdout = &textfmt.Stream{Writer: stdout, Edit: edit, Exact: func() bool { return g.Format == "json" }}
 	root := rootCommand(g)
-	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) { current = connectionOf(cmd) }
+	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) { current = cmdutil.ConnectionOf(cmd) }
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	code := exitCode(err)
-	var silent exitCodeError
-	var usage usageError
-	var own unprefixedError
+	var silent exit.Code
+	var usage exit.UsageError
+	var own exit.UnprefixedError
 	switch {
 	case err == nil || errors.As(err, &silent) || err == context.Canceled: // Ctrl-C needs no message
 	case errors.As(err, &usage):
-		printWithTimeout(g.stderr, g.formatError(err, fmt.Sprintf("Run %q.", cmd.CommandPath()+" --help")))
+		output.PrintWithTimeout(g.Stderr, g.FormatError(err, fmt.Sprintf("Run %q.", cmd.CommandPath()+" --help")))
 	case errors.As(err, &own):
-		printWithTimeout(g.stderr, own.Error()+"\n")
+		output.PrintWithTimeout(g.Stderr, own.Error()+"\n")
 	default:
-		printWithTimeout(g.stderr, g.formatError(err, ""))
+		output.PrintWithTimeout(g.Stderr, g.FormatError(err, ""))
 	}
 	if code == 1 && ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return 130

@@ -4,17 +4,20 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/raftnode"
-	"github.com/spf13/cobra"
 )
 
-func secretCommand(g *globals) *cobra.Command {
+func secretCommand(g *cmdutil.Globals) *cobra.Command {
 	var out string
 	c := &cobra.Command{
 		Use:     "secret",
 		Short:   "Generate a cluster secret",
-		GroupID: groupCluster,
+		GroupID: cmdutil.GroupCluster,
 		Long: `Copy the same secret file to every replica.
 
 Warning: anyone who has the secret can join the cluster.`,
@@ -23,22 +26,22 @@ Warning: anyone who has the secret can join the cluster.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if out == "" {
-				_, err := fmt.Fprintln(g.stdout, raftnode.NewSecret().Text())
+				_, err := fmt.Fprintln(g.Stdout, raftnode.NewSecret().Text())
 				return err
 			}
 			f, err := fsutil.OpenFile(out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 			if os.IsExist(err) {
 				if info, err := os.Stat(out); err == nil && info.IsDir() {
-					return usageError{fmt.Errorf("--out: %s is a directory; specify a file", out)}
+					return exit.Usagef("--out: %s is a directory; specify a file", out)
 				}
 				if _, _, err := raftnode.ReadSecretFile(out); err != nil {
 					return err
 				}
-				fmt.Fprintf(g.stdout, "%s already exists and was kept.\n", out)
+				fmt.Fprintf(g.Stdout, "%s already exists and was kept.\n", out)
 				return nil
 			}
 			if err != nil {
-				return withMkdirHint(err, out)
+				return cmdutil.WithMkdirHint(err, out)
 			}
 			defer f.Close()
 			if _, err := fmt.Fprintln(f, raftnode.NewSecret().Text()); err != nil {
@@ -47,7 +50,7 @@ Warning: anyone who has the secret can join the cluster.`,
 			if err := f.Sync(); err != nil {
 				return err
 			}
-			fmt.Fprintf(g.stdout, "%s written: copy it to every replica.\n", out)
+			fmt.Fprintf(g.Stdout, "%s written: copy it to every replica.\n", out)
 			return nil
 		},
 	}

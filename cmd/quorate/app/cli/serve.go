@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/output"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/logging"
@@ -22,13 +24,13 @@ import (
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func serveCommand(g *globals) *cobra.Command {
+func serveCommand(g *cmdutil.Globals) *cobra.Command {
 	var finalize bool
 	c := &cobra.Command{
 		Use:        "serve",
 		Short:      "Run a replica",
 		SuggestFor: []string{"start", "run"},
-		GroupID:    groupStart,
+		GroupID:    cmdutil.GroupStart,
 		Long: `Without a configuration file, the replica runs standalone: workers register on
 127.0.0.1:6666, clients connect to port 8080, and data is stored in
 ./quorate-data.
@@ -48,11 +50,11 @@ immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.
 			if predecessor != nil {
 				defer func() { predecessor.Leave(err) }()
 			}
-			conf, err := g.loadConfig()
+			conf, err := g.LoadConfig()
 			if err != nil {
 				return err
 			}
-			o, err := g.serverOptions(conf)
+			o, err := serverOptions(g, conf)
 			if err != nil {
 				return err
 			}
@@ -60,16 +62,16 @@ immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.
 			o.Command = os.Args
 			o.Finalize = finalize
 			o.Predecessor = predecessor
-			if textfmt.IsTerminal(g.stderr) {
+			if textfmt.IsTerminal(g.Stderr) {
 				o.Ready = func(listening api.Addresses, workers int) {
-					printWithTimeout(g.stderr, readyText(conf, listening, workers))
+					output.PrintWithTimeout(g.Stderr, readyText(conf, listening, workers))
 				}
 			}
 			prepareProcess(o.Logs.Logger)
 			return server.New(o).Run(cmd.Context())
 		},
 	}
-	g.addConfigFlags(c)
+	g.AddConfigFlags(c)
 	c.Flags().BoolVar(&finalize, "finalize", false, "raise older data to log schema 10, that of 0.9.0, without a routing check")
 	return c
 }
@@ -90,9 +92,9 @@ func prepareProcess(log *slog.Logger) {
 }
 
 // serverOptions opens the logs and returns the server options for serve and recover.
-func (g *globals) serverOptions(conf *config.Config) (server.Options, error) {
-	logs, err := logging.Open(conf, textfmt.Exact(g.stdout), textfmt.Exact(g.stderr))
-	return server.Options{Config: conf, ConfigFile: g.file, Reload: g.readConfig, Logs: logs,
+func serverOptions(g *cmdutil.Globals, conf *config.Config) (server.Options, error) {
+	logs, err := logging.Open(conf, textfmt.Exact(g.Stdout), textfmt.Exact(g.Stderr))
+	return server.Options{Config: conf, ConfigFile: g.ConfigFile, Reload: g.ReadConfig, Logs: logs,
 		Version: version, Revision: revision, WriteVersion: writeVersion, CheckLog: checkLog}, err
 }
 

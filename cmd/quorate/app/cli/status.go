@@ -14,6 +14,9 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/status/statusline"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/problem"
@@ -21,12 +24,12 @@ import (
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func statusCommand(g *globals) *cobra.Command {
+func statusCommand(g *cmdutil.Globals) *cobra.Command {
 	var wait time.Duration
 	c := &cobra.Command{
 		Use:     "status",
 		Short:   "Show cluster health",
-		GroupID: groupInspect,
+		GroupID: cmdutil.GroupInspect,
 		Long: `Reports whether clients are being served and whether the cluster is sound, with
 the voters, leader, replication lag, workers and problems. Exits with 3 if
 either has a problem, and otherwise with 0, even if an application is affected.
@@ -43,38 +46,38 @@ being served.`,
 			if err != nil {
 				return err
 			}
-			if g.output == "json" {
-				g.stdout.Write(raw)
+			if g.Format == "json" {
+				g.Stdout.Write(raw)
 			} else {
-				printStatus(g.stdout, s, g.findFailureSources(cmd.Context(), s), time.Now(), g.colourMode())
+				printStatus(g.Stdout, s, findFailureSources(cmd.Context(), g, s), time.Now(), g.ColourMode())
 				if isStandalone(s) {
-					printFirstWorkers(g.stdout, g.knownWorkers(cmd.Context()), g.colourMode())
+					printFirstWorkers(g.Stdout, g.KnownWorkers(cmd.Context()), g.ColourMode())
 				}
 			}
 			isUnhealthy := wait == 0 && !s.Cluster.Healthy
 			waitedInVain := wait > 0 && pendingCondition(s) != ""
 			if isUnhealthy || waitedInVain {
-				return exitCodeError(3)
+				return exit.Code(3)
 			}
 			return nil
 		},
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this long for the cluster to be sound and ready")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
 // fetchStatus requests the status of a replica. If the wait duration is positive, it polls until
 // pendingCondition returns "" or that duration has elapsed.
-func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*api.Status, []byte, error) {
-	p := textfmt.NewProgress(g.stderr)
+func fetchStatus(ctx context.Context, g *cmdutil.Globals, wait time.Duration) (*api.Status, []byte, error) {
+	p := textfmt.NewProgress(g.Stderr)
 	defer p.End()
 	end := time.Now().Add(wait)
 	for {
 		if wait > 0 { // an unresponsive replica must not extend the wait
-			g.client.http.Timeout = max(time.Second, min(g.client.http.Timeout, time.Until(end)))
+			g.Client.HTTP.Timeout = max(time.Second, min(g.Client.HTTP.Timeout, time.Until(end)))
 		}
-		status, raw, err := api.GetStatus.Call(ctx, g.client, api.AtRequest{})
+		status, raw, err := api.GetStatus.Call(ctx, g.Client, api.AtRequest{})
 		s := &status
 		left := time.Until(end)
 		code := endpoint.CodeOf(err)
@@ -85,9 +88,9 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*api.Stat
 		}
 		what := pendingCondition(s)
 		if code == endpoint.TokenUnverified {
-			what = g.client.addr + " to receive the cluster's tokens"
+			what = g.Client.Addr + " to receive the cluster's tokens"
 		} else if err != nil {
-			what = g.client.addr + " to respond"
+			what = g.Client.Addr + " to respond"
 		}
 		p.Say("waiting for %s, %s left", what, textfmt.Duration(left))
 		if err := syncutil.Sleep(ctx, min(200*time.Millisecond, left)); err != nil {
@@ -149,7 +152,7 @@ func printStatus(w io.Writer, s *api.Status, sources failureSources, now time.Ti
 			lost = append(lost, x.Route)
 		}
 	}
-	printTruncatedList(w, trouble)
+	view.PrintTruncatedList(w, trouble)
 	if slices.ContainsFunc(s.Workers.Trouble, func(x api.WorkerTrouble) bool { return x.Awaited }) {
 		fmt.Fprintln(w, textfmt.Fold(w, "  "+awaitedAdvice, "  "))
 	}
@@ -157,20 +160,20 @@ func printStatus(w io.Writer, s *api.Status, sources failureSources, now time.Ti
 		fmt.Fprintln(w, "  "+restartAdvice(lost, s.Workers.Unasked))
 	}
 	for _, x := range s.Workers.Holds {
-		i := holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias}
-		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", textfmt.Short(i.String())+otherNamesNote(&x), holdNote(&x.Hold), textfmt.Duration(now.Sub(x.Hold.Since)), i.releaseCommandLine()))
+		i := view.Target{Worker: x.Route, Path: x.Context, Alias: x.Alias}
+		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", textfmt.Short(i.String())+view.OtherNamesNote(&x), view.HoldNote(&x.Hold), textfmt.Duration(now.Sub(x.Hold.Since)), i.ReleaseCommandLine()))
 	}
-	printTruncatedList(w, holds)
-	printTruncatedList(w, describeWeights(s.Workers.Weights, now))
+	view.PrintTruncatedList(w, holds)
+	view.PrintTruncatedList(w, describeWeights(s.Workers.Weights, now))
 	for _, r := range s.Rollouts {
-		fmt.Fprintln(w, rolloutLine(&r))
+		fmt.Fprintln(w, view.RolloutLine(&r))
 		if r.State != "running" || r.Doubt != "" {
-			fmt.Fprintln(w, rolloutCommands(&r))
+			fmt.Fprintln(w, view.RolloutCommands(&r))
 		}
 	}
-	printTruncatedList(w, describeIdleVersions(s.LiveVersions, describeLiveVersion))
-	printRollLines(w, s.Rolls)
-	printTruncatedList(w, s.Notices)
+	view.PrintTruncatedList(w, view.DescribeIdleVersions(s.LiveVersions, view.DescribeLiveVersion))
+	view.PrintRollLines(w, s.Rolls)
+	view.PrintTruncatedList(w, s.Notices)
 	for _, p := range s.Replica.OldProcesses {
 		fmt.Fprintf(w, "- The old process %d of %s stays for %s.\n", p.PID, s.Replica.Name, describeOldClients(p))
 	}
@@ -183,7 +186,7 @@ func printStatus(w io.Writer, s *api.Status, sources failureSources, now time.Ti
 	}
 	if s.Zones != nil {
 		fmt.Fprintln(w)
-		printZones(w, s.Zones)
+		view.PrintZones(w, s.Zones)
 	}
 	if len(s.FloatingIPs) > 0 {
 		fmt.Fprintln(w)
@@ -202,7 +205,7 @@ func describeOldClients(p api.OldProcess) string {
 
 // printAdvice prints a remedy, given in Markdown, as plain text. It does not break a command into lines.
 func printAdvice(w io.Writer, advice string) {
-	if addsConnection(w, advice) {
+	if cmdutil.AddsConnection(w, advice) {
 		fmt.Fprintln(w, indentAdvice(advice)) // the backticks mark where the flags belong
 	} else if advice != "" {
 		fmt.Fprintln(w, strings.ReplaceAll(indentAdvice(advice), "`", ""))
@@ -211,20 +214,6 @@ func printAdvice(w io.Writer, advice string) {
 
 func indentAdvice(advice string) string {
 	return "  " + strings.Join(textfmt.Wrap(advice, 78), "\n  ")
-}
-
-// printTruncatedList prints the first five entries of a list about workers, and refers to `quorate
-// workers` for the rest. The second line of an entry has a command, and is not wrapped.
-func printTruncatedList(w io.Writer, list []string) {
-	const maxEntries = 5
-	for _, x := range list[:min(len(list), maxEntries)] {
-		text, command, _ := strings.Cut(x, "\n")
-		lines := append(textfmt.Wrap(text, 78), textfmt.NonEmpty(command)...)
-		fmt.Fprintln(w, "- "+strings.Join(lines, "\n  "))
-	}
-	if more := len(list) - maxEntries; more > 0 {
-		fmt.Fprintf(w, "- and %d more; see quorate workers\n", more)
-	}
 }
 
 func problemLine(p api.Problem, now time.Time) string {
@@ -245,9 +234,9 @@ func printReplicas(w io.Writer, s *api.Status) {
 	for _, r := range s.Replicas {
 		last = max(last, r.AppliedIndex)
 	}
-	zones := zoneColumn(s.Zones != nil)
+	zones := view.ZoneColumn(s.Zones != nil)
 	t := textfmt.Table{
-		Head:  zones.insert("ZONE", "REPLICA", "ROLE", "VOTER", "REACHABLE", "LAG", "STATE", "VERSION", "TRAFFIC"),
+		Head:  zones.Insert("ZONE", "REPLICA", "ROLE", "VOTER", "REACHABLE", "LAG", "STATE", "VERSION", "TRAFFIC"),
 		Right: map[string]bool{"LAG": true},
 	}
 	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b api.Replica) int {
@@ -266,7 +255,7 @@ func printReplicas(w io.Writer, s *api.Status) {
 		if differs[r.Name] {
 			state = "differs"
 		}
-		t.Add(zones.insert(r.ShownZone(), name, r.Role, textfmt.YesNo(r.Voter), textfmt.YesNo(r.Reachable), behind, state,
+		t.Add(zones.Insert(r.ShownZone(), name, r.Role, textfmt.YesNo(r.Voter), textfmt.YesNo(r.Reachable), behind, state,
 			textfmt.Dash(r.Version), describeTrafficAddresses(r))...)
 	}
 	t.Print(w)

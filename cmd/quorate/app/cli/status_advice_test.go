@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 func TestStatusGivesAdviceOnceForEachApplication(t *testing.T) {
@@ -53,7 +54,7 @@ func TestStatusAdvisesOnRolloutsThatNeedADecision(t *testing.T) {
 	s.Rollouts = []api.Rollout{{Context: "/a", State: "running"}, {Context: "/b", State: "running", Doubt: "slow"}, {Context: "/c", State: "rolled_back"}}
 	var output strings.Builder
 	printStatus(&output, &s, nil, now, false)
-	wantText(t, &output, `...
+	clitest.WantText(t, &output, `...
 ... Last change 1m ago: certificate stored.
 Rollout of /a: running ...
 Rollout of /b: running ...; slow.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/status/statusline"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -27,7 +28,7 @@ const (
 // failureSources holds where most of each application's failures come from, as far as that is known.
 type failureSources map[appid.ID]*failuresource.Source
 
-func (g *globals) findFailureSources(ctx context.Context, s *api.Status) failureSources {
+func findFailureSources(ctx context.Context, g *cmdutil.Globals, s *api.Status) failureSources {
 	ctx, cancel := context.WithTimeout(ctx, maxSourceSearch)
 	defer cancel()
 	sources := failureSources{}
@@ -38,7 +39,7 @@ func (g *globals) findFailureSources(ctx context.Context, s *api.Status) failure
 		if query == nil {
 			continue
 		}
-		found, _, err := g.searchRequests(ctx, query)
+		found, _, err := searchRequests(ctx, g, query)
 		switch code := endpoint.CodeOf(err); {
 		case code == endpoint.Unauthorized, code == endpoint.Forbidden:
 			sources[id] = &failuresource.Source{Finding: "With the drain role, the status also shows whether one path or client accounts for these requests."}

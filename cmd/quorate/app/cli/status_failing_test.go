@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/worker/outcome"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -28,7 +29,7 @@ func TestFailingApplicationFailsStatusButNotTheWait(t *testing.T) {
 	runAgainst(s, "status").want(t, 3, "Degraded: /shop is failing.")
 	advice := runAgainst(s, "status").want(t, 3, `- {path: "/shop/", when: [{field: host, equals: `)
 	unfolded := strings.Join(strings.Fields(advice.stdout), " ")
-	wantText(t, unfolded, "... It would also hide a real fault of these requests: - {path: ...")
+	clitest.WantText(t, unfolded, "... It would also hide a real fault of these requests: - {path: ...")
 	runAgainst(s, "status --wait 1m").want(t, 0, "/shop is failing")
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -40,7 +41,7 @@ func printFirstWorkers(w io.Writer, workers []api.Worker, c textfmt.Colour) {
 	slices.SortFunc(workers, func(a, b api.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	t := textfmt.Table{Head: []string{"WORKER", "ADDRESS", "STATUS"}}
 	for _, x := range workers[:min(len(workers), maxStatusWorkers)] {
-		t.Add(x.Route, x.Address(), colourStatus(x.ShownStatus(), c))
+		t.Add(x.Route, x.Address(), view.ColourStatus(x.ShownStatus(), c))
 	}
 	fmt.Fprintln(w)
 	t.Print(w)

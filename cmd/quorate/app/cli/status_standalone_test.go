@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -13,9 +14,9 @@ func TestStandaloneReplicaIsDescribedWithoutRaft(t *testing.T) {
 	t.Parallel()
 	s := servertest.Start(t)
 	const register = "Workers register at 127.0.0.1:... (mcmp.listeners).\n"
-	wantText(t, runAgainst(s, "status").stdout, "Standalone: single replica, no redundancy. No worker is serving clients.\n"+
+	clitest.WantText(t, runAgainst(s, "status").stdout, "Standalone: single replica, no redundancy. No worker is serving clients.\n"+
 		"0 workers, 0 available, 0 contexts.\n\nReplica lb1, version ...\nThis is the only replica...\n"+register)
-	wantText(t, runAgainst(s, "workers").stdout, "No workers are registered.\n"+register)
+	clitest.WantText(t, runAgainst(s, "workers").stdout, "No workers are registered.\n"+register)
 
 	addWorkers(t, s, "/shop", "", "w1")
 	runAgainst(s, "status").want(t, 0, "Last change", "\nWORKER ", "\nw1 ")
@@ -38,5 +39,7 @@ func TestStatusCountsWhatItDoesNotList(t *testing.T) {
 func TestAffectedApplicationHasACommandThatListsItsFailures(t *testing.T) {
 	var output strings.Builder
 	printAffected(&output, []api.FailingApplication{{Host: "a.example", Context: "/shop"}}, nil)
-	wantPart(t, output.String(), "To list them: quorate requests --context a.example/shop --outcome failed --judged\n")
+	if want := "To list them: quorate requests --context a.example/shop --outcome failed --judged\n"; !strings.Contains(output.String(), want) {
+		t.Errorf("%q is not in:\n%s", want, output.String())
+	}
 }

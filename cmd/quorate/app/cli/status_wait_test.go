@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 // runStatusWait runs `status --wait` against a replica that returns status(n) for the nth request.
@@ -76,6 +77,6 @@ func TestStatusWaitNeedsALeaderAndSettledZones(t *testing.T) {
 	} {
 		s := sampleStatus()
 		s.Cluster.ID, s.Cluster.Leader, s.Cluster.WantedVoters, s.Replicas[0].Zone = c.id, c.leader, 1, c.zone
-		wantText(t, pendingCondition(&s), c.want)
+		clitest.WantText(t, pendingCondition(&s), c.want)
 	}
 }

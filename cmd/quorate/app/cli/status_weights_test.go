@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 )
 
 func TestStatusListsWeightOverrides(t *testing.T) {
@@ -26,7 +27,7 @@ func TestPastStateListsWeightsAndHolds(t *testing.T) {
 		Applications: []api.Intent{{Context: "/shop", Hold: api.Hold{Mode: "hold", By: "ops"}}},
 	}
 	var b strings.Builder
-	if err := printState(&b, &list, "index 1", false); err != nil {
+	if err := view.PrintState(&b, &list, "index 1", false); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"weight 10% by ops", "b is not registered: weight 20% by ops", "/shop on all workers: hold by ops"} {

@@ -3,6 +3,8 @@ package cli
 import (
 	"testing"
 
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -25,6 +27,6 @@ Available only in dc1: /shop.
 }
 
 func TestZoneCountsItsUnreachableReplicas(t *testing.T) {
-	wantText(t, countReachable(3, 3), "3")
-	wantText(t, countReachable(1, 3), "3 (2 unreachable)")
+	clitest.WantText(t, view.CountReachable(3, 3), "3")
+	clitest.WantText(t, view.CountReachable(1, 3), "3 (2 unreachable)")
 }

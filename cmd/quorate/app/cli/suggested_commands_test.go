@@ -8,19 +8,22 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/textfmt"
-	"github.com/quorate/quorate/test/servertest"
-	"github.com/quorate/quorate/test/shelltest"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/test/clitest"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/shelltest"
 )
 
-func connectionWith(t *testing.T, flags ...string) connection {
-	cmd := mustFindCommand(rootCommand(new(globals)), "status")
+func connectionWith(t *testing.T, flags ...string) cmdutil.Connection {
+	cmd := mustFindCommand(rootCommand(new(cmdutil.Globals)), "status")
 	if err := cmd.ParseFlags(flags); err != nil {
 		t.Fatal(err)
 	}
-	return connectionOf(cmd)
+	return cmdutil.ConnectionOf(cmd)
 }
 
 func TestSuggestionsReceiveTheConnectionFlags(t *testing.T) {
@@ -41,26 +44,26 @@ func TestSuggestionsReceiveTheConnectionFlags(t *testing.T) {
 		"quorate: warning: quorate sets the cookie when quorate requests it",
 	} {
 		text := strings.ReplaceAll(pattern, "^", "")
-		wantText(t, c.addToSuggestions(text), strings.ReplaceAll(pattern, "^", " --addr https://lb1,lb2 --token-file 'my token'"))
-		wantText(t, connectionWith(t).addToSuggestions(text), text)
+		clitest.WantText(t, c.AddToSuggestions(text), strings.ReplaceAll(pattern, "^", " --addr https://lb1,lb2 --token-file 'my token'"))
+		clitest.WantText(t, connectionWith(t).AddToSuggestions(text), text)
 	}
-	wantText(t, c.addToSuggestions("run `quorate reload` on each"), "run `quorate reload --addr HOST:PORT --token-file 'my token'` on each")
+	clitest.WantText(t, c.AddToSuggestions("run `quorate reload` on each"), "run `quorate reload --addr HOST:PORT --token-file 'my token'` on each")
 }
 
 func TestSuggestionsSurviveWrapping(t *testing.T) {
 	c := connectionWith(t, "--addr", "lb1")
 	const text = "First run quorate init on one replica, and `quorate why URL`. To list them: quorate requests --id 7"
 	for width := range len(text) {
-		wrapped := c.addToSuggestions(strings.Join(textfmt.Wrap(text, width), "\n  "))
-		wantText(t, strings.ReplaceAll(wrapped, "\n  ", " "), c.addToSuggestions(text))
+		wrapped := c.AddToSuggestions(strings.Join(textfmt.Wrap(text, width), "\n  "))
+		clitest.WantText(t, strings.ReplaceAll(wrapped, "\n  ", " "), c.AddToSuggestions(text))
 	}
 }
 
 func TestEveryClientFlagButTheOutputFormatIsPassedOn(t *testing.T) {
 	cmd := new(cobra.Command)
-	new(globals).addClientFlags(cmd)
+	new(cmdutil.Globals).AddClientFlags(cmd)
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if f.Name != "output" && !slices.Contains(connectionFlags, f.Name) {
+		if f.Name != "output" && !slices.Contains(cmdutil.ConnectionFlags, f.Name) {
 			t.Errorf("connectionFlags lacks %s", f.Name)
 		}
 	})

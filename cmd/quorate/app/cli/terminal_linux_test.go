@@ -11,7 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 // openTerminal returns the user's and the program's side of a new pseudo-terminal.
@@ -36,19 +38,19 @@ func openTerminal(t *testing.T) (user, program *os.File) {
 
 func TestPromptNeedsATerminalInBothDirections(t *testing.T) {
 	_, terminal := openTerminal(t)
-	if (&globals{stdin: terminal}).canPrompt() || (&globals{stderr: terminal}).canPrompt() {
+	if (&cmdutil.Globals{Stdin: terminal}).CanPrompt() || (&cmdutil.Globals{Stderr: terminal}).CanPrompt() {
 		t.Error("one terminal is enough for a prompt")
 	}
 }
 
 func TestCommandsPromptAndAdviseOnATerminal(t *testing.T) {
 	change := api.Settings{Diff: "+voters: 5", Doubts: []string{"too few replicas"}, Changes: []api.SettingChange{{Key: "shared.voters", From: "3", To: "5"}}}
-	t.Setenv("QUORATE_ADDR", stubs{
-		on(api.ChangeSettings, change),
-		on(api.RemoveReplica, "{}"),
-		on(api.RunDoctor, "{}"),
-		on(api.SearchRequests, requestlog.Result{Requests: []requestlog.Request{{ID: "r1"}}}),
-	}.start(t))
+	t.Setenv("QUORATE_ADDR", clitest.Stubs{
+		clitest.On(api.ChangeSettings, change),
+		clitest.On(api.RemoveReplica, "{}"),
+		clitest.On(api.RunDoctor, "{}"),
+		clitest.On(api.SearchRequests, requestlog.Result{Requests: []requestlog.Request{{ID: "r1"}}}),
+	}.Start(t))
 	for _, c := range []struct{ command, stdout, screen string }{
 		{"config revert --to 7", "shared.voters   3 -> 5\n", "+voters: 5\nquorate: warning: too few replicas\nApply this change? [y/N] "},
 		{"replicas remove lb2", "", "quorate: replicas remove lb2: ...: refused\n"},
@@ -64,8 +66,8 @@ func TestCommandsPromptAndAdviseOnATerminal(t *testing.T) {
 		run(strings.Fields(c.command), stdin, &stdout, stderr)
 		stderr.Close()
 		shown, _ := io.ReadAll(screen) // a closed terminal ends with an error
-		wantText(t, &stdout, c.stdout)
-		wantText(t, strings.ReplaceAll(string(shown), "\r\n", "\n"), c.screen)
+		clitest.WantText(t, &stdout, c.stdout)
+		clitest.WantText(t, strings.ReplaceAll(string(shown), "\r\n", "\n"), c.screen)
 	}
 }
 
@@ -79,29 +81,29 @@ func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
 		{"", "y\n", pending, "Finalized ...\n"},
 		{"", "n\n", pending, ""},
 		{"--yes", "n\n", pending, "Finalized ...\n"},
-		{"--dry-run", "n\n", ifSent("dry_run", pending), "Dry run...\n"},
+		{"--dry-run", "n\n", clitest.IfSent("dry_run", pending), "Dry run...\n"},
 		{"", "n\n", done, "Nothing to finalize: the cluster uses log schema 11.\n"},
 		{"", "n\n", `{"from": 7, "to": 7}`, "Nothing to finalize: the cluster uses log schema 7. For log schema 11, first upgrade all replicas to this version.\n"},
 	} {
-		t.Setenv("QUORATE_ADDR", stubs{on(api.FinalizeUpgrade, c.response)}.start(t))
+		t.Setenv("QUORATE_ADDR", clitest.Stubs{clitest.On(api.FinalizeUpgrade, c.response)}.Start(t))
 		keyboard, terminal := openTerminal(t)
 		keyboard.WriteString(c.typed)
 		var stdout strings.Builder
 		run(strings.Fields("upgrade finalize "+c.flags), terminal, &stdout, terminal)
-		wantText(t, &stdout, c.stdout)
+		clitest.WantText(t, &stdout, c.stdout)
 	}
 	runStubbed(t, []stubbedCommand{
-		{"upgrade finalize", stubs{on(api.FinalizeUpgrade, pending)}, 0, "Finalized ...\n"},
-		{"upgrade finalize", stubs{on(api.FinalizeUpgrade, api.Finalized{From: 10, To: 11, ServeWithoutSite: true})}, 0,
+		{"upgrade finalize", clitest.Stubs{clitest.On(api.FinalizeUpgrade, pending)}, 0, "Finalized ...\n"},
+		{"upgrade finalize", clitest.Stubs{clitest.On(api.FinalizeUpgrade, api.Finalized{From: 10, To: 11, ServeWithoutSite: true})}, 0,
 			"Finalized ...\nThe finalization sets shared.serve_without_site to true...\n...\n"},
 	})
 }
 
 func TestPipedOutputSkipsNoConfirmation(t *testing.T) {
 	running := api.Status{Replicas: []api.Replica{{Name: "lb2", Reachable: true}}}
-	t.Setenv("QUORATE_ADDR", stubs{
-		on(api.FinalizeUpgrade, `{"from": 10, "to": 11}`), on(api.GetStatus, running), on(api.RemoveReplica, "{}"),
-	}.start(t))
+	t.Setenv("QUORATE_ADDR", clitest.Stubs{
+		clitest.On(api.FinalizeUpgrade, `{"from": 10, "to": 11}`), clitest.On(api.GetStatus, running), clitest.On(api.RemoveReplica, "{}"),
+	}.Start(t))
 	for _, command := range []string{"upgrade finalize", "replicas remove lb2 -o json"} {
 		for flags, want := range map[string]int{"": 1, " --yes": 0} {
 			_, stdin := openTerminal(t)

@@ -12,32 +12,33 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func tokensCommand(g *globals) *cobra.Command {
+func tokensCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "tokens",
 		Short:   "List the admin tokens, or add or revoke one",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Long: `A replica checks tokens only if it has admin.tokens_file, for which "generate"
 creates a line. It then also accepts the tokens that "add" stores in the Raft
 log for the whole cluster.`,
 		Example: `  quorate tokens
   quorate tokens add alice --role drain --expires 90d
   quorate tokens revoke alice`,
-		Args: unknownCommand,
-		RunE: func(cmd *cobra.Command, _ []string) error { return g.listTokens(cmd.Context()) },
+		Args: cmdutil.UnknownCommand,
+		RunE: func(cmd *cobra.Command, _ []string) error { return listTokens(cmd.Context(), g) },
 	}
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	c.AddCommand(tokensAddCommand(g), tokensRevokeCommand(g), tokensGenerateCommand(g))
 	return c
 }
 
-func (g *globals) warnUnlessRequired(required bool) {
+func warnUnlessRequired(g *cmdutil.Globals, required bool) {
 	if !required {
-		g.printWarning("this replica checks no tokens, because admin.tokens_file is not set")
+		g.PrintWarning("this replica checks no tokens, because admin.tokens_file is not set")
 	}
 }
 
@@ -53,7 +54,7 @@ func parseLifetime(v string) (time.Duration, error) {
 	return d, nil
 }
 
-func tokensAddCommand(g *globals) *cobra.Command {
+func tokensAddCommand(g *cmdutil.Globals) *cobra.Command {
 	var rights tokenRights
 	var reason string
 	var lifetime time.Duration
@@ -68,18 +69,18 @@ func tokensAddCommand(g *globals) *cobra.Command {
 				return err
 			}
 			request := api.AddTokenRequest{Name: args[0], Role: rights.role, Balancer: rights.balancer, Lifetime: lifetime.Seconds(), Reason: reason}
-			did, raw, err := api.AddToken.Call(cmd.Context(), g.client, request)
+			did, raw, err := api.AddToken.Call(cmd.Context(), g.Client, request)
 			if err != nil {
 				return fmt.Errorf("tokens add: %w", err)
 			}
-			g.warnUnlessRequired(did.Required)
+			warnUnlessRequired(g, did.Required)
 			if did.Warning != "" {
-				g.printWarning(did.Warning)
+				g.PrintWarning(did.Warning)
 			}
 			if len(did.Unconfirmed) > 0 {
-				g.printWarning("not confirmed by " + strings.Join(did.Unconfirmed, ", ") + ": the token may not work there yet")
+				g.PrintWarning("not confirmed by " + strings.Join(did.Unconfirmed, ", ") + ": the token may not work there yet")
 			}
-			return g.printResult(raw, "%s", did.Token)
+			return g.PrintResult(raw, "%s", did.Token)
 		},
 	}
 	rights.addFlags(c)
@@ -88,19 +89,19 @@ func tokensAddCommand(g *globals) *cobra.Command {
 		return err
 	})
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
 // listTokens prints the tokens with their expiry and last use.
-func (g *globals) listTokens(ctx context.Context) error {
-	list, raw, err := api.ListTokens.Call(ctx, g.client, endpoint.None{})
+func listTokens(ctx context.Context, g *cmdutil.Globals) error {
+	list, raw, err := api.ListTokens.Call(ctx, g.Client, endpoint.None{})
 	if err != nil {
 		return fmt.Errorf("tokens: %w", err)
 	}
-	g.warnUnlessRequired(list.Required)
-	if g.output == "json" || len(list.Tokens) == 0 {
-		return g.printResult(raw, "There are no tokens.")
+	warnUnlessRequired(g, list.Required)
+	if g.Format == "json" || len(list.Tokens) == 0 {
+		return g.PrintResult(raw, "There are no tokens.")
 	}
 	relative := func(t *time.Time, otherwise string) string {
 		if t == nil {
@@ -122,11 +123,11 @@ func (g *globals) listTokens(ctx context.Context) error {
 		}
 		t.Add(x.Name, role, store, cmp.Or(x.By, "-"), relative(x.Expires, "never"), relative(x.LastUsed, "-"))
 	}
-	t.Print(g.stdout)
+	t.Print(g.Stdout)
 	return nil
 }
 
-func tokensRevokeCommand(g *globals) *cobra.Command {
+func tokensRevokeCommand(g *cmdutil.Globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:        "revoke NAME",
@@ -135,17 +136,17 @@ func tokensRevokeCommand(g *globals) *cobra.Command {
 		Example:    "  quorate tokens revoke alice\n  quorate tokens revoke pipeline --reason \"found in a build log\"",
 		Args:       cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			did, raw, err := api.RevokeToken.Call(cmd.Context(), g.client, api.RevokeTokenRequest{Name: args[0], Reason: reason})
+			did, raw, err := api.RevokeToken.Call(cmd.Context(), g.Client, api.RevokeTokenRequest{Name: args[0], Reason: reason})
 			if err != nil {
 				return fmt.Errorf("tokens revoke: %w", err)
 			}
 			if len(did.Unconfirmed) > 0 {
-				g.printWarning("not confirmed by " + strings.Join(did.Unconfirmed, ", ") + ": the token may work there until that replica has caught up")
+				g.PrintWarning("not confirmed by " + strings.Join(did.Unconfirmed, ", ") + ": the token may work there until that replica has caught up")
 			}
-			return g.printResult(raw, "Revoked %s at index %d.", did.Name, did.Index)
+			return g.PrintResult(raw, "Revoked %s at index %d.", did.Name, did.Index)
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }

@@ -11,13 +11,16 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/workertoken"
-	"github.com/spf13/cobra"
 )
 
-func tokensGenerateCommand(g *globals) *cobra.Command {
+func tokensGenerateCommand(g *cmdutil.Globals) *cobra.Command {
 	var rights tokenRights
 	var out string
 	c := &cobra.Command{
@@ -42,7 +45,7 @@ With --out, the token goes to a new file, and only the line is printed.`,
 			isSeparator := func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }
 			isOneWord := name != "" && !strings.ContainsFunc(name, isSeparator)
 			if !isOneWord || len(name) > 255 || strings.HasPrefix(name, "#") {
-				return usageError{fmt.Errorf("tokens generate: %q: must be one word", name)}
+				return exit.Usagef("tokens generate: %q: must be one word", name)
 			}
 			if err := rights.validate(); err != nil {
 				return err
@@ -63,16 +66,16 @@ With --out, the token goes to a new file, and only the line is printed.`,
 				delete(fields, "token")
 				text = line
 			}
-			if g.output == "json" {
-				return json.NewEncoder(g.stdout).Encode(fields)
+			if g.Format == "json" {
+				return json.NewEncoder(g.Stdout).Encode(fields)
 			}
-			_, err := fmt.Fprintln(g.stdout, text)
+			_, err := fmt.Fprintln(g.Stdout, text)
 			return err
 		},
 	}
 	rights.addFlags(c)
 	c.Flags().StringVar(&out, "out", "", "write the token to a new `FILE` (mode 0600) instead of printing it")
-	g.addOutputFlag(c)
+	g.AddOutputFlag(c)
 	return c
 }
 
@@ -80,9 +83,9 @@ With --out, the token goes to a new file, and only the line is printed.`,
 func writeNewToken(file, token string) error {
 	f, err := fsutil.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if os.IsExist(err) {
-		return usageError{fmt.Errorf("--out: %s already exists; delete it, or name another file", file)}
+		return exit.Usagef("--out: %s already exists; delete it, or name another file", file)
 	} else if err != nil {
-		return withMkdirHint(err, file)
+		return cmdutil.WithMkdirHint(err, file)
 	}
 	_, err = fmt.Fprintln(f, token)
 	return errors.Join(err, f.Sync(), f.Close())
@@ -103,13 +106,13 @@ func (r *tokenRights) validate() error {
 	isDeploy := r.role == "deploy"
 	switch {
 	case !slices.Contains([]string{"view", "deploy", "drain", "admin"}, r.role):
-		return usageError{errors.New("--role: must be view, deploy, drain or admin")}
+		return exit.Usagef("--role: must be view, deploy, drain or admin")
 	case isDeploy && r.balancer == "":
-		return usageError{errors.New("--role deploy requires --balancer NAME")}
+		return exit.Usagef("--role deploy requires --balancer NAME")
 	case !isDeploy && r.balancer != "":
-		return usageError{fmt.Errorf("--balancer requires --role deploy: the %s role applies to all balancers", r.role)}
+		return exit.Usagef("--balancer requires --role deploy: the %s role applies to all balancers", r.role)
 	case isDeploy && !workertoken.IsBalancerName(r.balancer):
-		return usageError{fmt.Errorf("--balancer: %q: %s", r.balancer, workertoken.BalancerNameRule)}
+		return exit.Usagef("--balancer: %q: %s", r.balancer, workertoken.BalancerNameRule)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/test/clitest"
 	"github.com/quorate/quorate/test/servertest"
 )
 
@@ -72,8 +74,8 @@ func TestGeneratedTokenGoesToANewFile(t *testing.T) {
 	command := "tokens generate ops --role admin --out " + file
 	line := runOffline(command).want(t, 0).stdout
 	runOffline(command).want(t, 2, "already exists")
-	token, err := readToken(file)
-	if want := fmt.Sprintf("ops admin %x\n", sha256.Sum256([]byte(token))); err != nil || line != want {
+	token, err := os.ReadFile(file)
+	if want := fmt.Sprintf("ops admin %x\n", sha256.Sum256(bytes.TrimSpace(token))); err != nil || line != want {
 		t.Errorf("printed %q, want %q (%v)", line, want, err)
 	}
 	if mode, err := fsutil.Permissions(file); err != nil || mode&0o077 != 0 {
@@ -87,6 +89,6 @@ func TestGeneratedTokenGoesToANewFile(t *testing.T) {
 func TestDeployTokenNamesItsBalancer(t *testing.T) {
 	var fields map[string]string
 	runOffline("tokens generate ci --role deploy --balancer Shop -o json").decode(t, &fields)
-	wantText(t, fields["balancer"], "shop")
-	wantText(t, fields["line"], "ci deploy ... balancer=shop")
+	clitest.WantText(t, fields["balancer"], "shop")
+	clitest.WantText(t, fields["line"], "ci deploy ... balancer=shop")
 }

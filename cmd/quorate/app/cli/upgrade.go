@@ -8,18 +8,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/client"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
-func upgradeCommand(g *globals) *cobra.Command {
+func upgradeCommand(g *cmdutil.Globals) *cobra.Command {
 	const examples = "  quorate upgrade finalize --dry-run\n  quorate upgrade finalize"
 	c := &cobra.Command{
 		Use:     "upgrade",
 		Short:   "Finalize an upgrade of quorate",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Example: examples,
-		Args:    unknownCommand,
+		Args:    cmdutil.UnknownCommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var dry, yes, force bool
@@ -32,30 +34,30 @@ terminal, the command prompts for confirmation.`,
 		Example: examples,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			g.client.http.Timeout = stateTimeout
-			if !dry && !yes && g.hasOperator() {
-				if err := g.confirmFinalize(cmd.Context(), force); err != nil {
+			g.Client.HTTP.Timeout = client.StateTimeout
+			if !dry && !yes && g.HasOperator() {
+				if err := confirmFinalize(cmd.Context(), g, force); err != nil {
 					return fmt.Errorf("upgrade finalize: %w", err)
 				}
 			}
-			did, raw, err := g.finalize(cmd.Context(), api.FinalizeRequest{DryRun: dry, Force: force})
+			did, raw, err := finalize(cmd.Context(), g, api.FinalizeRequest{DryRun: dry, Force: force})
 			switch {
 			case err != nil:
 				return fmt.Errorf("upgrade finalize: %w", err)
 			case did.From == did.To && did.To < fsm.SchemaVersion:
-				return g.printResult(raw, "Nothing to finalize: the cluster uses log schema %d. For log schema %d, first upgrade all replicas to this version.", did.To, fsm.SchemaVersion)
+				return g.PrintResult(raw, "Nothing to finalize: the cluster uses log schema %d. For log schema %d, first upgrade all replicas to this version.", did.To, fsm.SchemaVersion)
 			case did.From == did.To:
-				return g.printResult(raw, "Nothing to finalize: the cluster uses log schema %d.", did.To)
+				return g.PrintResult(raw, "Nothing to finalize: the cluster uses log schema %d.", did.To)
 			case dry:
-				return g.printResult(raw, "Dry run. All replicas can move from log schema %d to %d.%s", did.From, did.To, describeStoredSettings(did))
+				return g.PrintResult(raw, "Dry run. All replicas can move from log schema %d to %d.%s", did.From, did.To, describeStoredSettings(did))
 			}
-			return g.printResult(raw, "Finalized at index %d: the cluster has moved from log schema %d to %d.%s", did.Index, did.From, did.To, describeStoredSettings(did))
+			return g.PrintResult(raw, "Finalized at index %d: the cluster has moved from log schema %d to %d.%s", did.Index, did.From, did.To, describeStoredSettings(did))
 		},
 	}
 	finalize.Flags().BoolVar(&dry, "dry-run", false, "only check that all replicas are ready for it")
 	finalize.Flags().BoolVar(&force, "force", false, "skip the routing check; only the finalization of 0.9.0 has one")
 	finalize.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
-	g.addClientFlags(finalize)
+	g.AddClientFlags(finalize)
 	c.AddCommand(finalize)
 	return c
 }
@@ -70,21 +72,21 @@ func describeStoredSettings(did api.Finalized) string {
 
 // finalize calls the API. A refused upgrade of a package leaves this program beside replicas of 0.9.0, so it
 // prints the reasons with which their routing check refuses.
-func (g *globals) finalize(ctx context.Context, q api.FinalizeRequest) (api.Finalized, []byte, error) {
-	did, raw, err := api.FinalizeUpgrade.Call(ctx, g.client, q)
+func finalize(ctx context.Context, g *cmdutil.Globals, q api.FinalizeRequest) (api.Finalized, []byte, error) {
+	did, raw, err := api.FinalizeUpgrade.Call(ctx, g.Client, q)
 	if refusal, ok := errors.AsType[*endpoint.Error](err); ok {
-		g.printNotes(refusal.Notes)
+		g.PrintNotes(refusal.Notes)
 	} else if err == nil && q.DryRun && did.From < fsm.MinSchema {
-		g.printWarning("this finalization can change the routing of rare requests; to list them, add --dry-run -o json, or use quorate 0.9.0")
+		g.PrintWarning("this finalization can change the routing of rare requests; to list them, add --dry-run -o json, or use quorate 0.9.0")
 	}
 	return did, raw, err
 }
 
 // confirmFinalize prompts if there is an upgrade that can be finalized.
-func (g *globals) confirmFinalize(ctx context.Context, force bool) error {
-	would, _, err := g.finalize(ctx, api.FinalizeRequest{DryRun: true, Force: force})
+func confirmFinalize(ctx context.Context, g *cmdutil.Globals, force bool) error {
+	would, _, err := finalize(ctx, g, api.FinalizeRequest{DryRun: true, Force: force})
 	if err != nil || would.From == would.To {
 		return err
 	}
-	return g.confirm(ctx, fmt.Sprintf("The cluster will move from log schema %d to %d, and cannot return to the previous\nrelease. Finalize the upgrade?", would.From, would.To))
+	return g.Confirm(ctx, fmt.Sprintf("The cluster will move from log schema %d to %d, and cannot return to the previous\nrelease. Finalize the upgrade?", would.From, would.To))
 }

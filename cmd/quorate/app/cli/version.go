@@ -8,8 +8,10 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Main sets these from the linker's values, or else from the build information.
@@ -36,26 +38,26 @@ func versionFromBuildInfo(info *debug.BuildInfo) (version, revision string) {
 	return strings.Join(textfmt.NonEmpty(sourceVersion, revision), "+"), revision
 }
 
-func versionCommand(g *globals) *cobra.Command {
+func versionCommand(g *cmdutil.Globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "version",
 		Short:   "Show version information",
-		GroupID: groupMaintain,
+		GroupID: cmdutil.GroupMaintain,
 		Example: "  quorate version\n  quorate version -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if g.output != "json" {
-				return writeVersion(g.stdout)
+			if g.Format != "json" {
+				return writeVersion(g.Stdout)
 			}
 			libraries := map[string]string{}
 			for _, l := range libraryVersions() {
 				libraries[l[0]] = l[1]
 			}
-			return json.NewEncoder(g.stdout).Encode(map[string]any{"version": version, "revision": revision,
+			return json.NewEncoder(g.Stdout).Encode(map[string]any{"version": version, "revision": revision,
 				"go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH, "libraries": libraries})
 		},
 	}
-	g.addOutputFlag(c)
+	g.AddOutputFlag(c)
 	return c
 }
 

@@ -11,28 +11,31 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // explainRequest implements `quorate why REQUEST-ID`.
-func (g *globals) explainRequest(cmd *cobra.Command, id string) error {
+func explainRequest(g *cmdutil.Globals, cmd *cobra.Command, id string) error {
 	for _, name := range []string{"host", "path", "cookie", "header", "at", "method", "client", "scheme", "port", "certificate"} {
 		if cmd.Flags().Changed(name) {
-			return usageError{fmt.Errorf("--%s describes a simulated request, and cannot be combined with a request ID", name)}
+			return exit.Usagef("--%s describes a simulated request, and cannot be combined with a request ID", name)
 		}
 	}
-	report, raw, err := api.GetRequest.Call(cmd.Context(), g.client, api.RequestLookup{ID: id})
+	report, raw, err := api.GetRequest.Call(cmd.Context(), g.Client, api.RequestLookup{ID: id})
 	if missing, ok := errors.AsType[*endpoint.Error](err); ok && missing.Notes != nil {
 		return textfmt.WithHint(errors.New(missing.Detail), strings.Join(missing.Notes, "\n"))
 	} else if err != nil {
 		return err
-	} else if g.output == "json" {
-		return g.printRaw(raw)
+	} else if g.Format == "json" {
+		return g.PrintRaw(raw)
 	} else if report.Request == nil {
-		return g.client.notAdminAPIError()
+		return g.Client.NotAdminAPIError()
 	}
-	printRequestReport(g.stdout, &report, g.timeZone())
+	printRequestReport(g.Stdout, &report, g.TimeZone())
 	return nil
 }
 
@@ -71,7 +74,7 @@ func printRequestReport(w io.Writer, report *api.RequestReport, zone *time.Locat
 	}
 	if len(report.Routing) > 0 {
 		fmt.Fprintf(w, "\nRouting, with the state at index %d:\n", r.Index)
-		printWhy(w, &api.Why{Steps: report.Routing}, zone)
+		view.PrintWhy(w, &api.Why{Steps: report.Routing}, zone)
 	}
 	if len(report.Events) > 0 {
 		fmt.Fprintln(w, "\nEvents within a minute:")

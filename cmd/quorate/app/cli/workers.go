@@ -16,18 +16,20 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/history"
-	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/deploy"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-func workersCommand(g *globals) *cobra.Command {
+func workersCommand(g *cmdutil.Globals) *cobra.Command {
 	var at string
 	c := &cobra.Command{
 		Use:        "workers [NAME]",
 		SuggestFor: []string{"nodes", "backends"},
 		Short:      "List the workers and explain their status",
-		GroupID:    groupInspect,
+		GroupID:    cmdutil.GroupInspect,
 		Long: `With NAME, shows the details of that worker. If the worker has the name of a
 subcommand, put -- before it. While a worker is named list,
 "quorate workers list" also shows that worker, with a warning.`,
@@ -38,33 +40,33 @@ subcommand, put -- before it. While a worker is named list,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spelledList := cmd.Name() == "list" && len(args) == 0
-			return g.showWorkers(cmd.Context(), args, at, spelledList)
+			return showWorkers(cmd.Context(), g, args, at, spelledList)
 		},
 	}
 	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
-	g.addClientFlags(c)
-	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g), workersWeightCommand(g), workersRollCommand(g))
+	g.AddClientFlags(c)
+	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g), workersWeightCommand(g), deploy.WorkersRollCommand(g))
 	return c
 }
 
 // showWorkers prints all workers, or the one that args names. A non-empty at selects an earlier state.
 // If spelledList is true, the command was `workers list`, which names a worker if one has that name.
-func (g *globals) showWorkers(ctx context.Context, args []string, at string, spelledList bool) (err error) {
+func showWorkers(ctx context.Context, g *cmdutil.Globals, args []string, at string, spelledList bool) (err error) {
 	var q api.AtRequest
 	var moment history.Moment
 	if at != "" {
-		moment, err = g.momentFlag("at", at)
+		moment, err = g.MomentFlag("at", at)
 		if err != nil {
 			return err
 		}
 		q.At = moment.String()
 	}
-	list, raw, err := api.ListWorkers.Call(ctx, g.client, q)
+	list, raw, err := api.ListWorkers.Call(ctx, g.Client, q)
 	if err != nil {
-		return withEarliestHint(err)
+		return cmdutil.WithEarliestHint(err)
 	}
 	if spelledList && mentionsWorker(&list, "list") {
-		g.printWarning("showing the worker named list; to list all workers, run `quorate workers`")
+		g.PrintWarning("showing the worker named list; to list all workers, run `quorate workers`")
 		args = []string{"list"}
 	}
 	if len(args) == 1 {
@@ -73,23 +75,23 @@ func (g *globals) showWorkers(ctx context.Context, args []string, at string, spe
 		}
 	}
 	switch {
-	case g.output == "json" && len(args) == 1:
-		return json.NewEncoder(g.stdout).Encode(list)
-	case g.output == "json":
-		return g.printRaw(raw)
+	case g.Format == "json" && len(args) == 1:
+		return json.NewEncoder(g.Stdout).Encode(list)
+	case g.Format == "json":
+		return g.PrintRaw(raw)
 	case at != "":
-		return printHistoricalWorkers(g.stdout, &list, moment, g.colourMode(), g.timeZone())
+		return printHistoricalWorkers(g.Stdout, &list, moment, g.ColourMode(), g.TimeZone())
 	case len(args) == 1 && len(list.Workers) == 1:
-		printWorker(g.stdout, list.Workers[0], g.colourMode(), g.timeZone())
+		printWorker(g.Stdout, list.Workers[0], g.ColourMode(), g.TimeZone())
 		if list.Workers[0].Hold != nil {
-			g.printStopAdvice(ctx, args[0])
+			printStopAdvice(ctx, g, args[0])
 		}
-		printRefused(g.stdout, list.Refused)
+		printRefused(g.Stdout, list.Refused)
 	default:
-		printWorkers(g.stdout, &list, g.colourMode())
+		printWorkers(g.Stdout, &list, g.ColourMode())
 		if len(args) == 0 && len(list.Workers) == 0 {
-			status, _, _ := api.GetStatus.Call(ctx, g.client, api.AtRequest{}) // an error only skips the advice
-			printRegistrationAdvice(g.stdout, status.Replica.Addresses)
+			status, _, _ := api.GetStatus.Call(ctx, g.Client, api.AtRequest{}) // an error only skips the advice
+			printRegistrationAdvice(g.Stdout, status.Replica.Addresses)
 		}
 	}
 	return nil
@@ -104,14 +106,14 @@ func printRegistrationAdvice(w io.Writer, a api.Addresses) {
 
 // printStopAdvice says whether a draining or held worker can be stopped. It prints nothing if the
 // replica does not respond.
-func (g *globals) printStopAdvice(ctx context.Context, worker string) {
-	now, _, err := api.GetWorkerDrain.Call(ctx, g.client, api.WorkerDrainRequest{Route: worker})
+func printStopAdvice(ctx context.Context, g *cmdutil.Globals, worker string) {
+	now, _, err := api.GetWorkerDrain.Call(ctx, g.Client, api.WorkerDrainRequest{Route: worker})
 	if err != nil || now.Hold == nil {
 		return
 	}
-	fmt.Fprintln(g.stdout, workerStopAdvice(now)+describeClients(now, now.RequiredIdle()))
+	fmt.Fprintln(g.Stdout, view.WorkerStopAdvice(now)+view.DescribeClients(now, now.RequiredIdle()))
 	if warning := now.SessionWarning(now.RequiredIdle()); warning != "" && now.Hold.Mode == "drain" {
-		fmt.Fprintf(g.stdout, "Note: %s.\n", textfmt.Plain(warning))
+		fmt.Fprintf(g.Stdout, "Note: %s.\n", textfmt.Plain(warning))
 	}
 }
 
@@ -150,7 +152,7 @@ func describeKnownWorkers(workers []api.Worker) string {
 	return api.ThereAre("no workers are registered", names)
 }
 
-func workersRemoveCommand(g *globals) *cobra.Command {
+func workersRemoveCommand(g *cmdutil.Globals) *cobra.Command {
 	var reason string
 	var dryRun bool
 	c := &cobra.Command{
@@ -169,43 +171,43 @@ replicates them. A running mod_cluster worker registers again; use
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dryRun {
-				return g.previewRemoval(cmd.Context(), args[0], reason)
+				return previewRemoval(cmd.Context(), g, args[0], reason)
 			}
 			after := "If it is still running, it will register again."
-			for _, w := range g.knownWorkers(cmd.Context()) {
+			for _, w := range g.KnownWorkers(cmd.Context()) {
 				if w.Route == args[0] && w.Fixed {
 					after = "It was a static worker, so it will not register again."
 				} else if w.Route == args[0] && slices.Contains(slices.Collect(maps.Values(w.Reachable)), true) {
 					after = reregistrationNote(w)
 				}
 			}
-			did, raw, err := api.RemoveWorker.Call(cmd.Context(), g.client, api.RemoveWorkerRequest{Route: args[0], Reason: reason})
+			did, raw, err := api.RemoveWorker.Call(cmd.Context(), g.Client, api.RemoveWorkerRequest{Route: args[0], Reason: reason})
 			if err != nil {
 				return fmt.Errorf("workers remove: %w", err)
 			}
-			g.warnAboutImpact(did.Impact)
-			g.warnUnconfirmed(did.Unconfirmed)
-			if g.output == "json" {
-				return g.printRaw(raw)
+			g.WarnAboutImpact(did.Impact)
+			g.WarnUnconfirmed(did.Unconfirmed)
+			if g.Format == "json" {
+				return g.PrintRaw(raw)
 			}
-			fmt.Fprintf(g.stdout, "%s removed. %s\n", args[0], after)
-			g.printRemainingOutages(cmd.Context(), args[0])
+			fmt.Fprintf(g.Stdout, "%s removed. %s\n", args[0], after)
+			printRemainingOutages(cmd.Context(), g, args[0])
 			return nil
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect without changing anything")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
 // previewRemoval prints the effect of removing a worker.
-func (g *globals) previewRemoval(ctx context.Context, worker, reason string) error {
-	would, raw, err := api.RemoveWorker.Call(ctx, g.client, api.RemoveWorkerRequest{Route: worker, Reason: reason, DryRun: true})
+func previewRemoval(ctx context.Context, g *cmdutil.Globals, worker, reason string) error {
+	would, raw, err := api.RemoveWorker.Call(ctx, g.Client, api.RemoveWorkerRequest{Route: worker, Reason: reason, DryRun: true})
 	if err != nil {
 		return fmt.Errorf("workers remove: %w", err)
 	}
-	return g.printResult(raw, "Dry run of the removal of %s. %s", worker, describeAvailability(would.Impact, would.Unserved))
+	return g.PrintResult(raw, "Dry run of the removal of %s. %s", worker, view.DescribeAvailability(would.Impact, would.Unserved))
 }
 
 // reregistrationNote explains what happens after a running worker is removed. The worker cannot be
@@ -218,27 +220,14 @@ func reregistrationNote(w api.Worker) string {
 		"To keep it out of service, stop it, or wait until `quorate workers` lists it and run: " + textfmt.Command("quorate", "hold").Operands(w.Route).String()
 }
 
-// knownWorkers returns the registered workers on a best-effort basis. It waits at most one second
-// and ignores errors.
-func (g *globals) knownWorkers(ctx context.Context) []api.Worker {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	client, err := g.newClient()
-	if err != nil {
-		return nil
-	}
-	list, _ := client.workers(ctx)
-	return list.Workers
-}
-
 const loadLegend = "LOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out of service."
 
 const provisionalNote = "provisional: only this replica routes to it, because the cluster has not stored its registration"
 
 func workerTable(workers []api.Worker, c textfmt.Colour) *textfmt.Table {
-	zones := zoneColumnOf(workers)
+	zones := view.ZoneColumnOf(workers)
 	t := &textfmt.Table{
-		Head:  zones.insert("ZONE", "WORKER", "ADDRESS", "LOAD", "CONTEXTS", "IN FLIGHT", "STATUS"),
+		Head:  zones.Insert("ZONE", "WORKER", "ADDRESS", "LOAD", "CONTEXTS", "IN FLIGHT", "STATUS"),
 		Right: map[string]bool{"LOAD": true, "CONTEXTS": true, "IN FLIGHT": true},
 	}
 	for _, w := range workers {
@@ -246,19 +235,19 @@ func workerTable(workers []api.Worker, c textfmt.Colour) *textfmt.Table {
 		for _, x := range w.Contexts {
 			requests += x.Requests
 		}
-		t.Add(zones.insert(w.Zone, w.Route, w.Address(), strconv.Itoa(w.Load),
-			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), colourStatus(w.ShownStatus(), c))...)
-		if !isServingNormally(w) {
+		t.Add(zones.Insert(w.Zone, w.Route, w.Address(), strconv.Itoa(w.Load),
+			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), view.ColourStatus(w.ShownStatus(), c))...)
+		if !view.IsServingNormally(w) {
 			t.Note(w.Why)
 		}
 		if w.Provisional {
 			t.Note(provisionalNote)
 		}
 		if w.Hold != nil && w.Status != route.StatusHeld && w.Status != route.StatusDraining {
-			t.Note(holdNote(w.Hold))
+			t.Note(view.HoldNote(w.Hold))
 		}
 		if w.Weight != nil {
-			t.Note(weightNote(w.Weight))
+			t.Note(view.WeightNote(w.Weight))
 		}
 		if len(w.SlowStart) > 0 {
 			t.Note(slowStartNote(w.SlowStart))
@@ -285,56 +274,22 @@ func workerTable(workers []api.Worker, c textfmt.Colour) *textfmt.Table {
 	return t
 }
 
-// isServingNormally reports whether a worker receives its share of new sessions, so that its status
-// needs no explanation.
-func isServingNormally(w api.Worker) bool { return w.Usable && w.Status == route.StatusUp }
-
-// countWorkers returns a phrase such as "3 workers, 2 available".
-func countWorkers(workers []api.Worker) string {
-	available, unknown := 0, 0
-	for i := range workers {
-		if w := &workers[i]; w.Usable && w.Unobserved {
-			unknown++
-		} else if w.Usable {
-			available++
-		}
-	}
-	total := textfmt.Plural(len(workers), "worker", "workers")
-	switch {
-	case unknown == 0:
-		return fmt.Sprintf("%s, %d available", total, available)
-	case available == 0:
-		return fmt.Sprintf("%s, %d unknown", total, unknown)
-	}
-	return fmt.Sprintf("%s, %d available, %d unknown", total, available, unknown)
-}
-
-func colourStatus(s string, c textfmt.Colour) string {
-	switch s {
-	case "up":
-		return c.Green(s)
-	case "down", "unreachable", "removed":
-		return c.Red(s)
-	}
-	return c.Yellow(s)
-}
-
 func printWorkers(w io.Writer, list *api.Workers, c textfmt.Colour) {
 	workers := list.Workers
 	slices.SortFunc(workers, func(a, b api.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	switch {
 	case len(workers) > 0:
 		workerTable(workers, c).Print(w)
-		fmt.Fprintf(w, "%s.\n%s\n", countWorkers(workers), loadLegend)
+		fmt.Fprintf(w, "%s.\n%s\n", view.CountWorkers(workers), loadLegend)
 	case len(list.Away)+len(list.AwayWeights)+len(list.Refused) == 0:
 		fmt.Fprintln(w, "No workers are registered.")
 	}
-	printUnregisteredHolds(w, list.Away)
-	printUnregisteredWeights(w, list.AwayWeights)
+	view.PrintUnregisteredHolds(w, list.Away)
+	view.PrintUnregisteredWeights(w, list.AwayWeights)
 	printRefused(w, list.Refused)
-	printApplicationHolds(w, list.Applications)
-	printRolloutLines(w, list.Rollouts)
-	printTruncatedList(w, describeIdleVersions(list.LiveVersions, liveVersionLine))
+	view.PrintApplicationHolds(w, list.Applications)
+	view.PrintRolloutLines(w, list.Rollouts)
+	view.PrintTruncatedList(w, view.DescribeIdleVersions(list.LiveVersions, view.LiveVersionLine))
 	if len(list.Rollouts) > 0 && slices.ContainsFunc(workers, func(x api.Worker) bool { return x.Status == route.StatusStandby }) {
 		fmt.Fprintln(w, "In a rollout, the old version keeps its share even if it has only standbys.")
 	}
@@ -347,45 +302,20 @@ func printRefused(w io.Writer, list []api.RefusedWorker) {
 	}
 }
 
-// printApplicationHolds lists the applications that are drained or held on all workers.
-func printApplicationHolds(w io.Writer, list []api.Intent) {
-	for _, x := range list {
-		i := holdTarget{Path: x.Context, Alias: x.Alias}
-		fmt.Fprintf(w, "%s%s: %s.\n  To release: %s\n", &i, otherNamesNote(&x), holdNote(&x.Hold), i.releaseCommandLine())
-	}
-}
-
-// otherNamesNote lists the further host names that a drain or hold covers, as in " (also www.shop.example)".
-func otherNamesNote(x *api.Intent) string {
-	names := slices.DeleteFunc(slices.Clone(x.OtherNames), func(name string) bool { return name == fsm.AnyName })
-	if len(names) == 0 {
-		return ""
-	}
-	return " (also " + textfmt.Some(names, 3) + ")"
-}
-
 // printHistoricalWorkers prints the workers at a past point in time, in the format of `replay
 // state`, followed by any caveats.
 func printHistoricalWorkers(w io.Writer, list *api.Workers, m history.Moment, c textfmt.Colour, zone *time.Location) error {
-	at := formatPosition(list.Index, list.At, zone)
+	at := view.FormatPosition(list.Index, list.At, zone)
 	if !m.Time.IsZero() { // the last change can be much older than the requested time
-		at = fmt.Sprintf("%s: index %d, since %s", textfmt.Time(m.Time, zone), list.Index, timeIn(list.At, zone))
+		at = fmt.Sprintf("%s: index %d, since %s", textfmt.Time(m.Time, zone), list.Index, view.TimeIn(list.At, zone))
 	}
-	if err := printState(w, list, at, c); err != nil {
+	if err := view.PrintState(w, list, at, c); err != nil {
 		return err
 	}
 	for _, note := range list.Notes {
 		fmt.Fprintln(w, textfmt.Fold(w, note+".", ""))
 	}
 	return nil
-}
-
-// printUnregisteredHolds lists the drains and holds on workers that are not currently registered.
-func printUnregisteredHolds(w io.Writer, list []api.Away) {
-	for _, x := range list {
-		i := holdTarget{worker: x.Route, Path: x.Context}
-		fmt.Fprintf(w, "%s is not registered: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.releaseCommandLine())
-	}
 }
 
 func printWorker(w io.Writer, x api.Worker, c textfmt.Colour, zone *time.Location) {
@@ -418,12 +348,12 @@ func printWorker(w io.Writer, x api.Worker, c textfmt.Colour, zone *time.Locatio
 			t.Note("This is not the live version; see `quorate rollout status`.")
 		}
 		if k.Hold != nil {
-			i := holdTarget{worker: x.Route, Path: k.Path}
+			i := view.Target{Worker: x.Route, Path: k.Path}
 			if k.Hold.AllWorkers {
-				i.worker = ""
+				i.Worker = ""
 			}
-			t.Note(holdNote(k.Hold) + ".")
-			t.Command("To release", i.releaseCommandLine())
+			t.Note(view.HoldNote(k.Hold) + ".")
+			t.Command("To release", i.ReleaseCommandLine())
 		}
 	}
 	t.Print(w)
@@ -453,7 +383,7 @@ func printWorker(w io.Writer, x api.Worker, c textfmt.Colour, zone *time.Locatio
 		fmt.Fprintln(w, restartAdvice([]string{x.Route}, x.Unasked))
 	}
 	if x.Hold != nil {
-		fmt.Fprintf(w, "To release: %s\n", (&holdTarget{worker: x.Route}).releaseCommandLine())
+		fmt.Fprintf(w, "To release: %s\n", view.Target{Worker: x.Route}.ReleaseCommandLine())
 	}
 }
 
@@ -486,7 +416,7 @@ func restartAdvice(names, unasked []string) string {
 func heldContexts(w api.Worker) (list []string) {
 	for _, c := range w.Contexts {
 		if c.Hold != nil && !c.Hold.AllWorkers {
-			list = append(list, c.Path+" "+describeHold(c.Hold))
+			list = append(list, c.Path+" "+view.DescribeHold(c.Hold))
 		}
 	}
 	return list
@@ -504,22 +434,4 @@ func unhealthyContexts(w api.Worker) (list []string) {
 		list = append(list[:limit], fmt.Sprintf("and %d more", len(list)-limit))
 	}
 	return list
-}
-
-// describeHold describes the effect of a drain or hold, as in "held by ops".
-func describeHold(h *api.Hold) string {
-	text := map[string]string{"drain": "draining", "hold": "held"}[h.Mode] + " by " + h.By
-	if h.AllWorkers {
-		text += " on all workers"
-	}
-	return text
-}
-
-// holdNote describes a drain or hold with its reason, as in: hold by ops ("kernel update").
-func holdNote(h *api.Hold) string {
-	text := h.Mode + " by " + h.By
-	if h.Reason != "" {
-		text += fmt.Sprintf(" (%q)", h.Reason)
-	}
-	return text
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/config"
 )
 
@@ -36,7 +39,7 @@ var staticWorkerFlags = map[string]string{
 	"affinity_cookie": "--affinity-cookie", "response_timeout": "--response-timeout",
 }
 
-func workersAddCommand(g *globals) *cobra.Command {
+func workersAddCommand(g *cmdutil.Globals) *cobra.Command {
 	var w staticWorker
 	replace := false
 	c := &cobra.Command{
@@ -67,44 +70,43 @@ the session ID's suffix after the dot. If the backend adds no route, use
 	f.StringVar(&w.AffinityCookie, "affinity-cookie", "", "set a sticky session cookie with this `NAME`")
 	f.StringVar(&w.ResponseTimeout, "response-timeout", "", "maximum `DURATION` to wait for response data (default upstream.response_timeout)")
 	f.BoolVar(&replace, "replace", false, "replace an existing static worker; omitted flags revert to their defaults")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
 }
 
-func (w *staticWorker) add(ctx context.Context, g *globals, replace bool) error {
+func (w *staticWorker) add(ctx context.Context, g *cmdutil.Globals, replace bool) error {
 	item, err := json.Marshal(w)
 	if err != nil {
 		return err
 	}
 	if _, err := config.LoadWorker(item); err != nil {
-		return usageError{fmt.Errorf("workers add: %w", withFlagName(err))}
+		return exit.Usagef("workers add: %w", withFlagName(err))
 	}
-	did, raw, err := api.AddWorker.Call(ctx, g.client, api.AddWorkerRequest{Worker: item, Replace: replace})
+	did, raw, err := api.AddWorker.Call(ctx, g.Client, api.AddWorkerRequest{Worker: item, Replace: replace})
 	if err != nil {
 		return fmt.Errorf("workers add: %w", err)
 	}
-	g.warnUnconfirmed(did.Unconfirmed)
+	g.WarnUnconfirmed(did.Unconfirmed)
 	if did.Trouble != "" {
-		g.printWarning(did.Trouble)
+		g.PrintWarning(did.Trouble)
 	}
 	if len(did.Also) > 0 {
-		g.printWarning(strings.Join(did.Also, ", ") + " has the same address, so the backend receives the requests for each of these workers")
+		g.PrintWarning(strings.Join(did.Also, ", ") + " has the same address, so the backend receives the requests for each of these workers")
 	}
 	for _, warning := range did.Warnings {
-		g.printWarning(warning)
+		g.PrintWarning(warning)
 	}
 	if did.FileDiffers {
-		fmt.Fprintf(g.stderr, "quorate: warning: shared.workers in the replica's configuration file does not match: update the file, or the next `quorate config apply` will revert this change\n")
+		fmt.Fprintf(g.Stderr, "quorate: warning: shared.workers in the replica's configuration file does not match: update the file, or the next `quorate config apply` will revert this change\n")
 	}
-	if g.output == "json" {
-		return g.printRaw(raw)
+	if g.Format == "json" {
+		return g.PrintRaw(raw)
 	}
-	printAdded(g.stdout, &did)
-	i := holdTarget{worker: w.Name}
-	list, _ := g.client.workers(ctx)     // an error only skips the notice
-	for _, x := range i.holdsIn(&list) { // drains and holds outlive a removed worker
-		if x.worker != "" || slices.Contains(did.Contexts, x.Path) {
-			fmt.Fprintf(g.stdout, "%s: an earlier drain or hold still applies. To release: %s\n", &x, x.releaseCommandLine())
+	printAdded(g.Stdout, &did)
+	list, _ := g.Client.Workers(ctx)                                 // an error only skips the notice
+	for _, x := range (view.Target{Worker: w.Name}).HoldsIn(&list) { // drains and holds outlive a removed worker
+		if x.Worker != "" || slices.Contains(did.Contexts, x.Path) {
+			fmt.Fprintf(g.Stdout, "%s: an earlier drain or hold still applies. To release: %s\n", x, x.ReleaseCommandLine())
 		}
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
+	"github.com/quorate/quorate/test/clitest"
 )
 
 func TestFilterByWorkerOmitsOtherApplications(t *testing.T) {
@@ -18,8 +20,8 @@ func TestFilterByWorkerOmitsOtherApplications(t *testing.T) {
 }
 
 func TestWorkersShowsOnlyTheNamedWorker(t *testing.T) {
-	replica := stubs{on(api.ListWorkers, api.Workers{
-		Workers:     []api.Worker{shopWorker("list")},
+	replica := clitest.Stubs{clitest.On(api.ListWorkers, api.Workers{
+		Workers:     []api.Worker{clitest.ShopWorker("list")},
 		Away:        []api.Away{{Route: "w2", Hold: api.Hold{Mode: "hold", By: "ops"}}},
 		Refused:     []api.RefusedWorker{{Worker: "w3", Source: "192.0.2.3", Why: "bad port"}},
 		AwayWeights: map[string]*api.Weight{"w4": {}},
@@ -38,7 +40,7 @@ func TestWorkersShowsOnlyTheNamedWorker(t *testing.T) {
 func TestEarlierWorkersNeedAReplicaThatKnowsThem(t *testing.T) {
 	past := api.Workers{Index: 7, At: "2026-11-24T21:00:00Z", VacantHosts: []string{"a.example"}}
 	runStubbed(t, []stubbedCommand{
-		{"workers --at 7", stubs{on(api.ListWorkers, ifSent("at=7", past))}, 0,
+		{"workers --at 7", clitest.Stubs{clitest.On(api.ListWorkers, clitest.IfSent("at=7", past))}, 0,
 			"at index 7, 2026-11-24 21:00:00 UTC\nthe remembered host name a.example has no worker\n0 workers, 0 available\n"},
 	})
 }
@@ -50,24 +52,24 @@ func TestStopAdviceWarnsOnlyOfSessionsThatOutlastTheDrain(t *testing.T) {
 		drained: {Hold: &api.Hold{Mode: "drain"}, Idle: 120, Sessions: &api.DrainSessions{Timeout: 60}},
 		drained + "Note: idle sessions may still exist...\n": {Hold: &api.Hold{Mode: "drain", Idle: 60}, Idle: 120, UntimedSessions: []string{"/shop"}},
 	} {
-		g, output := stubs{on(api.GetWorkerDrain, progress)}.connect()
-		g.printStopAdvice(t.Context(), "w1")
-		wantText(t, output, want)
+		g, output := clitest.Stubs{clitest.On(api.GetWorkerDrain, progress)}.Connect()
+		printStopAdvice(t.Context(), g, "w1")
+		clitest.WantText(t, output, want)
 	}
 }
 
 func TestUnobservedWorkersAreCountedAsUnknown(t *testing.T) {
 	available, unknown, held := api.Worker{Usable: true}, api.Worker{Usable: true, Unobserved: true}, api.Worker{Unobserved: true}
-	wantText(t, countWorkers([]api.Worker{available, held}), "2 workers, 1 available")
-	wantText(t, countWorkers([]api.Worker{unknown, held}), "2 workers, 1 unknown")
-	wantText(t, countWorkers([]api.Worker{available, unknown}), "2 workers, 1 available, 1 unknown")
+	clitest.WantText(t, view.CountWorkers([]api.Worker{available, held}), "2 workers, 1 available")
+	clitest.WantText(t, view.CountWorkers([]api.Worker{unknown, held}), "2 workers, 1 unknown")
+	clitest.WantText(t, view.CountWorkers([]api.Worker{available, unknown}), "2 workers, 1 available, 1 unknown")
 }
 
 func TestDetailsOfAWorkerIncludeAllThatConcernsIt(t *testing.T) {
-	w := shopWorker("w1")
+	w := clitest.ShopWorker("w1")
 	w.Provisional, w.Hold = true, &api.Hold{Mode: "drain"}
 	list := api.Workers{Workers: []api.Worker{w}, Refused: []api.RefusedWorker{{Worker: "w1", Why: "bad port"}}}
-	addr := stubs{on(api.ListWorkers, list), on(api.GetWorkerDrain, api.Drain{Hold: w.Hold, Idle: 120})}.start(t)
+	addr := clitest.Stubs{clitest.On(api.ListWorkers, list), clitest.On(api.GetWorkerDrain, api.Drain{Hold: w.Hold, Idle: 120})}.Start(t)
 	runOffline("workers w1 --addr "+addr).want(t, 0, "provisional:", "To release:", "can be stopped now", "was rejected: bad port")
 	runOffline("workers --at nonsense --addr "+addr).want(t, 2, "--at")
 }

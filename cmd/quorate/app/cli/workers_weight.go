@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -12,11 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func workersWeightCommand(g *globals) *cobra.Command {
+func workersWeightCommand(g *cmdutil.Globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "weight NAME PERCENT",
@@ -32,41 +34,29 @@ The weight stays in effect even if the worker restarts.`,
 			percent, err := strconv.Atoi(digits)
 			isPercentage := err == nil && hasSign
 			if !isPercentage || percent < 0 || percent > fsm.MaxWeight {
-				return usageError{fmt.Errorf("weight %q: must be a whole percentage from 0%% to %d%%, such as 10%%", args[1], fsm.MaxWeight)}
+				return exit.Usagef("weight %q: must be a whole percentage from 0%% to %d%%, such as 10%%", args[1], fsm.MaxWeight)
 			}
-			result, raw, err := api.SetWorkerWeight.Call(cmd.Context(), g.client, api.WeightRequest{Route: args[0], Percent: &percent, Reason: reason})
+			result, raw, err := api.SetWorkerWeight.Call(cmd.Context(), g.Client, api.WeightRequest{Route: args[0], Percent: &percent, Reason: reason})
 			if err != nil {
 				return fmt.Errorf("workers weight: %w", err)
 			}
-			g.warnUnconfirmed(result.Unconfirmed)
-			return g.printResult(raw, "%s now has a weight of %d%%.", args[0], percent)
+			g.WarnUnconfirmed(result.Unconfirmed)
+			return g.PrintResult(raw, "%s now has a weight of %d%%.", args[0], percent)
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
-	g.addClientFlags(c)
+	g.AddClientFlags(c)
 	return c
-}
-
-// weightNote describes a weight override in the same form as a hold.
-func weightNote(w *api.Weight) string {
-	return holdNote(&api.Hold{Mode: fmt.Sprintf("weight %d%%", w.Percent), By: w.By, Reason: w.Reason})
 }
 
 // describeWeights lists the weight overrides for the status, each with the command that removes it.
 func describeWeights(weights map[string]*api.Weight, now time.Time) (list []string) {
 	for _, route := range slices.SortedFunc(maps.Keys(weights), textfmt.Natural) {
 		w := weights[route]
-		list = append(list, fmt.Sprintf("%s: %s for %s.\nTo reset: %s", textfmt.Short(route), weightNote(w), textfmt.Duration(now.Sub(w.Since)),
+		list = append(list, fmt.Sprintf("%s: %s for %s.\nTo reset: %s", textfmt.Short(route), view.WeightNote(w), textfmt.Duration(now.Sub(w.Since)),
 			textfmt.Command("quorate", "workers", "weight").Operands(route, "100%")))
 	}
 	return list
-}
-
-// printUnregisteredWeights lists the weight overrides of workers that are not currently registered.
-func printUnregisteredWeights(w io.Writer, weights map[string]*api.Weight) {
-	for _, route := range slices.Sorted(maps.Keys(weights)) {
-		fmt.Fprintf(w, "%s is not registered: %s.\n", route, weightNote(weights[route]))
-	}
 }
 
 // slowStartNote lists the contexts of a worker that are in slow start.
