@@ -119,7 +119,7 @@ changes:
       - internal/panics
     suites: [test-e2e, scorecard, check-packaging]
   - subject: Elections or replication latency
-    paths: [raftnode/*.go]
+    paths: [raftnode/*.go, raftnode/internal/rafttransport]
     suites: [check-latency]
   - subject: Cluster membership
     paths: [gossip, raftnode/internal/membership]

@@ -27,7 +27,7 @@ type historyRequest struct {
 // fetchSnapshot implements archive.Config.Earlier. It asks the peers in random order, which spreads
 // the load and lets a later attempt avoid a corrupt snapshot.
 func (h *archiver) fetchSnapshot(ctx context.Context, before uint64) ([]byte, error) {
-	if h.r.ballast.full.Load() != nil {
+	if h.r.ballast.FullSince.Load() != nil {
 		return nil, errors.New("the disk is full")
 	}
 	var failures error

@@ -62,7 +62,7 @@ func TestNoSnapshotIsFetchedWithoutAClusterPortOrDiskSpace(t *testing.T) {
 	if packed, err := h.fetchSnapshot(t.Context(), 9); packed != nil || err != nil {
 		t.Errorf("without a port: %q, %v", packed, err)
 	}
-	h.r.ballast.full.Store(&now)
+	h.r.ballast.FullSince.Store(&now)
 	if _, err := h.fetchSnapshot(t.Context(), 9); fmt.Sprint(err) != "the disk is full" {
 		t.Errorf("with a full disk: %v", err)
 	}

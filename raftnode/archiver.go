@@ -43,7 +43,7 @@ func newArchiver(r *Replica) *archiver {
 // onCommit appends an entry to the archive. While the disk is full it skips the entry, because the
 // remaining space is reserved for Raft. The resulting gap is backfilled later.
 func (h *archiver) onCommit(was, now Applied, e fsm.Entry, results []fsm.Result) {
-	if h.r.ballast.full.Load() != nil {
+	if h.r.ballast.FullSince.Load() != nil {
 		return
 	}
 	h.Append(archive.Record{Index: now.Index, Term: now.Term, Previous: was.Index, Entry: e, Results: results}, was.State, now.State)

@@ -139,11 +139,11 @@ func TestHistoryOfAFullDisk(t *testing.T) {
 		register(t, trio[0], "w1")
 		now := time.Now()
 		full := trio[2]
-		full.ballast.full.Store(&now)
+		full.ballast.FullSince.Store(&now)
 		for i := range 5 {
 			mustPropose(t, trio[0], statusCommand("w1", i))
 		}
-		eventually(t, "room again", func() bool { return full.ballast.full.Load() == nil })
+		eventually(t, "room again", func() bool { return full.ballast.FullSince.Load() == nil })
 		equalHistories(t, trio)
 	})
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
+	"github.com/quorate/quorate/raftnode/internal/rafttransport"
 )
 
 // A bareCluster runs real Raft nodes with only the log store and the raftFSM, to test the
@@ -133,10 +134,10 @@ func (c *bareCluster) start(m *bareMember) {
 	}
 }
 
-// guardedTransport passes incoming RPCs through a followerGuard, as votingTransport does. Outgoing
+// guardedTransport passes incoming RPCs through a FollowerGuard, as votingTransport does. Outgoing
 // RPCs are sent exactly as hashicorp/raft builds them.
 type guardedTransport struct {
-	peerTransport
+	rafttransport.Transport
 	requests chan raft.RPC
 }
 
@@ -159,12 +160,12 @@ func (c *bareCluster) newGuardedTransport(m *bareMember) raft.Transport {
 		}
 		return send()
 	}}, make(chan raft.RPC)}
-	ctx, guard := c.t.Context(), followerGuard{m.store}
+	ctx, guard := c.t.Context(), rafttransport.FollowerGuard{Store: m.store}
 	go func() {
 		for {
 			select {
-			case q := <-t.peerTransport.Consumer():
-				guard.deliverRPC(ctx, q, t.requests)
+			case q := <-t.Transport.Consumer():
+				guard.DeliverRPC(ctx, q, t.requests)
 			case <-ctx.Done():
 				return
 			}

@@ -11,10 +11,12 @@ import (
 	"uuid"
 
 	"github.com/hashicorp/raft"
+
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/planted"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 )
 
 const (
@@ -91,7 +93,7 @@ func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) 
 	defer f.mu.Unlock()
 	r := f.r
 	f.dropObsoletePromise(time.Now())
-	promise := r.dataDir.identity().Promise
+	promise := r.dataDir.Identity().Promise
 	switch {
 	case promise != nil && len(promise.Replicas) == 1, promise == nil && r.cfg.BootstrapExpect == 1 && len(r.cfg.Join) == 0:
 		return 1, textfmt.ErrorText(f.bootstrapAlone(promise))
@@ -125,7 +127,7 @@ func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) 
 	case !stable:
 		return have, "the replicas have just been discovered"
 	}
-	p := &Promise{ClusterID: uuid.New().String(), Replicas: set}
+	p := &datadir.Promise{ClusterID: uuid.New().String(), Replicas: set}
 	if err := f.storePromise(p); err != nil {
 		return have, err.Error()
 	}
@@ -170,11 +172,11 @@ func (f *bootstrapper) findExistingCluster() (name, cluster string) {
 }
 
 // countReachable returns how many of the replicas in p are reachable, including this one.
-func (f *bootstrapper) countReachable(p *Promise) int {
+func (f *bootstrapper) countReachable(p *datadir.Promise) int {
 	return len(p.Replicas) - len(f.unreachableNames(p))
 }
 
-func (f *bootstrapper) unreachableNames(p *Promise) []string {
+func (f *bootstrapper) unreachableNames(p *datadir.Promise) []string {
 	var gone []string
 	for _, id := range p.Replicas {
 		if c, _ := f.r.peers.snapshotOf(id); id != f.r.id && !c.isReachable(time.Now()) {
@@ -184,7 +186,7 @@ func (f *bootstrapper) unreachableNames(p *Promise) []string {
 	return gone
 }
 
-func (f *bootstrapper) describeWait(p *Promise) string {
+func (f *bootstrapper) describeWait(p *datadir.Promise) string {
 	if gone := f.unreachableNames(p); len(gone) > 0 {
 		return "cannot reach " + strings.Join(gone, ", ") + " to form the cluster; if an unreachable replica is permanently lost, run quorate init on one of the remaining replicas"
 	}
@@ -192,9 +194,9 @@ func (f *bootstrapper) describeWait(p *Promise) string {
 }
 
 // bootstrapAlone forms a single-node cluster. It creates a new promise if promise is nil.
-func (f *bootstrapper) bootstrapAlone(promise *Promise) error {
+func (f *bootstrapper) bootstrapAlone(promise *datadir.Promise) error {
 	if promise == nil {
-		promise = &Promise{ClusterID: uuid.New().String(), Replicas: []string{f.r.id}}
+		promise = &datadir.Promise{ClusterID: uuid.New().String(), Replicas: []string{f.r.id}}
 		if err := f.storePromise(promise); err != nil {
 			return err
 		}
@@ -204,7 +206,7 @@ func (f *bootstrapper) bootstrapAlone(promise *Promise) error {
 
 // bootstrapWithPeers requests a promise from every other replica in p, and forms the cluster only
 // if all of them agree.
-func (f *bootstrapper) bootstrapWithPeers(ctx context.Context, p *Promise) error {
+func (f *bootstrapper) bootstrapWithPeers(ctx context.Context, p *datadir.Promise) error {
 	for _, id := range p.Replicas {
 		if id == f.r.id {
 			continue
@@ -221,7 +223,7 @@ func (f *bootstrapper) bootstrapWithPeers(ctx context.Context, p *Promise) error
 
 // writeConfiguration stores Raft's initial configuration on this replica only. The other replicas
 // have empty logs and receive the configuration from the leader.
-func (f *bootstrapper) writeConfiguration(p *Promise) error {
+func (f *bootstrapper) writeConfiguration(p *datadir.Promise) error {
 	var c raft.Configuration
 	for _, id := range p.Replicas {
 		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
@@ -233,8 +235,8 @@ func (f *bootstrapper) writeConfiguration(p *Promise) error {
 }
 
 // storePromise writes p to replica.json.
-func (f *bootstrapper) storePromise(p *Promise) error {
-	return f.r.dataDir.updateIdentity(func(is *identity) error {
+func (f *bootstrapper) storePromise(p *datadir.Promise) error {
+	return f.r.dataDir.UpdateIdentity(func(is *datadir.Identity) error {
 		is.Promise = p
 		return nil
 	})
@@ -243,7 +245,7 @@ func (f *bootstrapper) storePromise(p *Promise) error {
 // dropObsoletePromise discards a promise that can no longer be fulfilled, because one of the
 // replicas in it has joined another cluster.
 func (f *bootstrapper) dropObsoletePromise(now time.Time) {
-	p := f.r.dataDir.identity().Promise
+	p := f.r.dataDir.Identity().Promise
 	if p == nil {
 		return
 	}
@@ -261,33 +263,24 @@ func (f *bootstrapper) dropObsoletePromise(now time.Time) {
 
 // handlePromise handles another replica's request to form a cluster with it. A replica makes at
 // most one promise, and only while its log is empty. Repeating the same request succeeds.
-func (f *bootstrapper) handlePromise(from string, p Promise) error {
+func (f *bootstrapper) handlePromise(from string, p datadir.Promise) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := f.r
-	is := r.dataDir.identity()
+	is := r.dataDir.Identity()
 	switch {
 	case is.ClusterID != "" || len(r.servers()) > 0:
 		return errors.New("it already belongs to a cluster")
-	case is.Promise.equal(&p):
+	case is.Promise.Equal(&p):
 		return nil
 	case is.Promise != nil:
 		return fmt.Errorf("it has already agreed to form a cluster with %d other replicas", len(is.Promise.Replicas)-1)
 	case len(p.Replicas) != r.cfg.BootstrapExpect || r.cfg.BootstrapExpect == 1:
 		return fmt.Errorf("its cluster.bootstrap_expect is %d, not %d", r.cfg.BootstrapExpect, len(p.Replicas))
-	case !p.isValidRequest(from, r.id):
+	case !p.IsValidRequest(from, r.id):
 		return errors.New("invalid request to form a cluster")
 	}
 	return f.storePromise(&p)
-}
-
-// isValidRequest reports whether p names a cluster, comes from the replica with the lowest ID in it,
-// and includes the recipient. p must list at least one replica.
-func (p *Promise) isValidRequest(from, to string) bool {
-	if p.ClusterID == "" || !slices.IsSorted(p.Replicas) {
-		return false
-	}
-	return p.Replicas[0] == from && slices.Contains(p.Replicas, to)
 }
 
 // checkNameConflict returns an error if a live replica has a prior claim to this replica's name. A
@@ -309,7 +302,7 @@ func (f *bootstrapper) formCommand() fsm.Command {
 	r := f.r
 	c := r.systemCommand(fsm.OpForm)
 	c.Version = fsm.SchemaVersion // see Replica.initialSchema
-	is := r.dataDir.identity()
+	is := r.dataDir.Identity()
 	c.ClusterID = is.ClusterID
 	if c.ClusterID == "" && is.Promise != nil {
 		c.ClusterID = is.Promise.ClusterID

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -26,7 +27,7 @@ func TestTrioForms(t *testing.T) {
 			if s := r.Status(); s.Voters != 3 || s.Wanted != 3 || s.Quorum != 2 || !s.Voter || s.LeaderName != leader.name {
 				t.Errorf("%s: %+v", r.name, s)
 			}
-			if p := r.dataDir.identity().Promise; p != nil {
+			if p := r.dataDir.Identity().Promise; p != nil {
 				t.Errorf("%s keeps its promise after the fact: %+v", r.name, p)
 			}
 			eventually(t, r.name+" tells what people wait for", func() bool {
@@ -248,7 +249,7 @@ func TestPromiseIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, nil)
 		r := c.start("lb1")
-		p := Promise{ClusterID: "x", Replicas: []string{"00000000-0000-0000-0000-000000000000", "11", r.ID()}}
+		p := datadir.Promise{ClusterID: "x", Replicas: []string{"00000000-0000-0000-0000-000000000000", "11", r.ID()}}
 		slices.Sort(p.Replicas)
 		if err := r.bootstrapper.handlePromise(p.Replicas[0], p); err != nil {
 			t.Fatal(err)
@@ -266,7 +267,7 @@ func TestPromiseIsKept(t *testing.T) {
 		}
 		c.stop(r)
 		r = c.start("lb1")
-		if !r.dataDir.identity().Promise.equal(&p) {
+		if !r.dataDir.Identity().Promise.Equal(&p) {
 			t.Error("forgotten over a restart")
 		}
 		if err := r.bootstrapper.handlePromise(p.Replicas[0], other); err == nil {
@@ -299,14 +300,14 @@ func TestClusterIDIsKnownBeforeFirstCommand(t *testing.T) {
 		c := newTestCluster(t, nil)
 		r := c.start("lb1", func(c *Config) { c.BootstrapExpect = 0 })
 		<-r.ready
-		p := &Promise{ClusterID: "x", Replicas: []string{r.ID(), "zz"}}
+		p := &datadir.Promise{ClusterID: "x", Replicas: []string{r.ID(), "zz"}}
 		if err := r.bootstrapper.storePromise(p); err != nil || r.localHello().ClusterID != "" {
 			t.Errorf("promised only: of cluster %q, %v", r.localHello().ClusterID, err)
 		}
 		if err := r.bootstrapper.writeConfiguration(p); err != nil || r.localHello().ClusterID != "x" {
 			t.Errorf("formed, no quorum yet: of cluster %q, %v", r.localHello().ClusterID, err)
 		}
-		p = &Promise{ClusterID: "y", Replicas: []string{r.ID(), "yy"}}
+		p = &datadir.Promise{ClusterID: "y", Replicas: []string{r.ID(), "yy"}}
 		if err := r.bootstrapper.storePromise(p); err != nil || r.localHello().ClusterID != "" {
 			t.Errorf("its log is that of other replicas: of cluster %q, %v", r.localHello().ClusterID, err)
 		}

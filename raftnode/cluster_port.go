@@ -80,7 +80,7 @@ func (r *Replica) localHello() transport.Hello {
 // cluster that has been bootstrapped but has not committed its first command, because even that log
 // must not be mixed with another cluster's.
 func (r *Replica) effectiveClusterID() string {
-	is, servers := r.dataDir.identity(), r.servers()
+	is, servers := r.dataDir.Identity(), r.servers()
 	if is.ClusterID != "" || is.Promise == nil || len(servers) == 0 {
 		return is.ClusterID
 	}
@@ -95,7 +95,7 @@ func (r *Replica) effectiveClusterID() string {
 // admitPeer rejects a peer that has been removed from the cluster, or that uses this replica's name
 // without a prior claim to it.
 func (r *Replica) admitPeer(h transport.Hello) error {
-	mine := r.dataDir.identity().ClusterID
+	mine := r.dataDir.Identity().ClusterID
 	hasPriorClaim := mine != "" || r.id < h.ID
 	switch {
 	case r.fsm.Committed().State.Barred(h.ID): // check the committed state, because the boot state may contain uncommitted bans

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 )
 
 const (
@@ -88,7 +89,7 @@ func (r *Replica) watchDisk(ctx context.Context) {
 			return
 		}
 		switch err := r.store.Unwritten(); {
-		case err != nil && !isNoSpace(err) && !failed:
+		case err != nil && !datadir.IsNoSpace(err) && !failed:
 			failed = true
 			r.log.Warn("disk fails", "error", err)
 		case err == nil && failed:
@@ -179,8 +180,12 @@ func (r *Replica) awaitShutdown(ended <-chan error) error {
 // diskProblems returns the problems that only this replica can observe: a full, failing or slow
 // disk, and rolled-back entries in its archive.
 func (r *Replica) diskProblems() []Problem {
-	list := r.ballast.problems(r.cfg.Name)
-	if err := r.store.Unwritten(); err != nil && !isNoSpace(err) {
+	var list []Problem
+	if t := r.ballast.FullSince.Load(); t != nil {
+		list = append(list, Problem{Code: problem.DiskFull, Replica: r.cfg.Name, Since: *t,
+			Detail: fmt.Sprintf("disk full: %d MiB free at %s; workers' messages apply only on this replica", r.ballast.Free.Load()>>20, r.cfg.Dir)})
+	}
+	if err := r.store.Unwritten(); err != nil && !datadir.IsNoSpace(err) {
 		why := err
 		if errno, ok := oserr.Errno(err); ok {
 			why = errno

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -174,14 +175,14 @@ func TestBallastIsReleasedOnFullDisk(t *testing.T) {
 		full, there bool
 	}{
 		{plenty, false, true},
-		{minFreeBytes, false, true},
-		{minFreeBytes - 1, true, false},
-		{ballastSize, true, false}, // free space must exceed the ballast size before the ballast is recreated
+		{datadir.MinFreeBytes, false, true},
+		{datadir.MinFreeBytes - 1, true, false},
+		{datadir.BallastSize, true, false}, // free space must exceed the ballast size before the ballast is recreated
 		{plenty, false, true},
 	} {
-		r.ballast.adjustToFreeSpace(step.free, false)
+		r.ballast.AdjustToFreeSpace(step.free, false)
 		_, err := os.Stat(ballast)
-		if full := r.ballast.errIfFull() != nil; full != step.full || (err == nil) != step.there {
+		if full := r.ballast.ErrIfFull() != nil; full != step.full || (err == nil) != step.there {
 			t.Errorf("%d bytes free: full %v, ballast there %v", step.free, full, err == nil)
 		}
 		if told := len(r.diskProblems()) == 1 && strings.HasPrefix(r.diskProblems()[0].Detail, "disk full: "); told != step.full {

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/rafttransport"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -286,21 +287,22 @@ func TestLeaderSendsOnlyRealEntriesAndVerifiedCommitIndex(t *testing.T) {
 	if err := l.follower.store.GetLog(10, &placeholder); err != nil {
 		t.Fatal(err)
 	}
-	_, receiver := raft.NewInmemTransport("old") // a follower without followerGuard
+	_, receiver := raft.NewInmemTransport("old") // a follower without FollowerGuard
 	l.trans.Connect("old", receiver)
 	go func() {
 		rpc := <-receiver.Consumer()
 		commit := rpc.Command.(*raft.AppendEntriesRequest).LeaderCommitIndex
 		rpc.Respond(&raft.AppendEntriesResponse{Success: true, LastLog: commit}, nil)
 	}()
-	sender := &backoffTransport{peerTransport: l.trans}
+	sender := rafttransport.Wrap(l.trans, rafttransport.Config{Intercept: new(Replica).interceptRPCs, Confirmations: new(rafttransport.Confirmations)})
+	defer sender.Close()
 	var a raft.AppendEntriesResponse
 	q := raft.AppendEntriesRequest{PrevLogEntry: 3, Entries: l.log[3:5], LeaderCommitIndex: 9}
 	if err := sender.AppendEntries("old", "old", &q, &a); err != nil || a.LastLog != 5 {
 		t.Errorf("sent commit index %d, want 5; error %v", a.LastLog, err)
 	}
 	q = raft.AppendEntriesRequest{PrevLogEntry: 9, Entries: []*raft.Log{&placeholder}}
-	if err := sender.AppendEntries("old", "old", &q, &a); !errors.Is(err, errEntryCompacted) {
+	if err := sender.AppendEntries("old", "old", &q, &a); !errors.Is(err, rafttransport.ErrEntryCompacted) {
 		t.Errorf("sending a placeholder: %v", err)
 	}
 	h := archiver{r: &Replica{store: l.follower.store}}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -124,35 +125,35 @@ func TestDuplicateStops(t *testing.T) {
 
 func TestDataDirPersistsIdentity(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "data")
-	h, err := openDataDir(dir, time.Now())
+	h, err := datadir.Open(dir, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.recordVersion("1"); err != nil {
+	if err := h.RecordVersion("1"); err != nil {
 		t.Fatal(err)
 	}
-	id := h.identity().ID
-	if err := h.updateIdentity(func(is *identity) error { is.ClusterID = "c"; return nil }); err != nil {
+	id := h.Identity().ID
+	if err := h.UpdateIdentity(func(is *datadir.Identity) error { is.ClusterID = "c"; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	fails := errors.New("no")
-	if err := h.updateIdentity(func(is *identity) error { is.ClusterID = "d"; return fails }); err != fails || h.identity().ClusterID != "c" {
-		t.Errorf("a refused change: %v, %q", err, h.identity().ClusterID)
+	if err := h.UpdateIdentity(func(is *datadir.Identity) error { is.ClusterID = "d"; return fails }); err != fails || h.Identity().ClusterID != "c" {
+		t.Errorf("a refused change: %v, %q", err, h.Identity().ClusterID)
 	}
-	if err := h.close(); err != nil {
+	if err := h.Close(); err != nil {
 		t.Fatal(err)
 	}
-	h, err = openDataDir(dir, time.Now())
+	h, err = datadir.Open(dir, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := h.recordVersion("2"); err != nil {
+	if err := h.RecordVersion("2"); err != nil {
 		t.Fatal(err)
 	}
-	if is := h.identity(); is.ID != id || is.ClusterID != "c" || is.Version != "2" {
+	if is := h.Identity(); is.ID != id || is.ClusterID != "c" || is.Version != "2" {
 		t.Errorf("%+v", is)
 	}
-	h.close()
+	h.Close()
 	files, _ := os.ReadDir(dir)
 	if len(files) != 2 { // expect only replica.json and the lock file
 		t.Errorf("left behind: %v", files)
@@ -160,7 +161,7 @@ func TestDataDirPersistsIdentity(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "replica.json"), []byte(`{"id":"x"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openDataDir(dir, time.Now()); err == nil || !strings.Contains(err.Error(), "replica.json: id") {
+	if _, err := datadir.Open(dir, time.Now()); err == nil || !strings.Contains(err.Error(), "replica.json: id") {
 		t.Errorf("an id that is none: %v", err)
 	}
 }

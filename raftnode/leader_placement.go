@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/raftnode/internal/rafttransport"
 )
 
 // betterLeaderDelay is how long a voter must be the better leader before it takes
@@ -70,7 +71,7 @@ func (r *Replica) fasterVoters(now time.Time) (ids []string) {
 			ids = append(ids, peer.id)
 		}
 	}
-	if !isQuorum(servers, func(id raft.ServerID) bool { return slices.Contains(ids, string(id)) }) {
+	if !rafttransport.IsQuorum(servers, func(id raft.ServerID) bool { return slices.Contains(ids, string(id)) }) {
 		return nil
 	}
 	return ids

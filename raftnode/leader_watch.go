@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/quorate/quorate/raftnode/internal/rafttransport"
 )
 
 // A leaderView is this replica's knowledge of the current leader.
@@ -139,25 +141,10 @@ func (r *Replica) quorumReachable(now time.Time) bool {
 			return true
 		}
 	}
-	return isQuorum(r.servers(), func(id raft.ServerID) bool {
+	return rafttransport.IsQuorum(r.servers(), func(id raft.ServerID) bool {
 		c, _ := r.peers.snapshotOf(string(id))
 		return string(id) == r.id || c.firstFailure.IsZero() || c.isReachable(now)
 	})
-}
-
-// isQuorum reports whether the predicate holds for a majority of the voters.
-func isQuorum(servers []raft.Server, counts func(raft.ServerID) bool) bool {
-	voters, counted := 0, 0
-	for _, s := range servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		voters++
-		if counts(s.ID) {
-			counted++
-		}
-	}
-	return counted > voters/2
 }
 
 // watchLeadership keeps the leader view up to date, and starts and stops this replica's leader

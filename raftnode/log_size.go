@@ -29,7 +29,7 @@ const compactionRetryDelay = time.Minute
 // snapshot, it may not return until Raft has shut down.
 func (r *Replica) limitLogSize(ctx context.Context) {
 	for syncutil.Sleep(ctx, snapshotInterval) == nil {
-		if !isSnapshotDue(r.fsm.excess.Load(), r.store.Snapshots) || r.ballast.full.Load() != nil {
+		if !isSnapshotDue(r.fsm.excess.Load(), r.store.Snapshots) || r.ballast.FullSince.Load() != nil {
 			continue
 		}
 		excess := r.fsm.excess.Swap(0)

@@ -88,7 +88,7 @@ func TestCompactionWaitsForDiskSpaceAndReportsItsFailure(t *testing.T) {
 
 		logged := len(r.logs.all())
 		for full, want := range map[*time.Time]int64{nil: 0, new(time.Now()): snapshotExcess} {
-			r.ballast.full.Store(full)
+			r.ballast.FullSince.Store(full)
 			r.fsm.excess.Store(snapshotExcess)
 			ctx, cancel := context.WithTimeout(t.Context(), snapshotInterval*3/2)
 			r.limitLogSize(ctx)

@@ -94,7 +94,7 @@ func (r *Replica) Collect(ch chan<- prometheus.Metric) {
 	bytes, gaps := r.archiver.Stats()
 	gauge(m.archiveBytes, float64(bytes))
 	ch <- prometheus.MustNewConstMetric(m.archiveGaps, prometheus.CounterValue, float64(gaps))
-	gauge(m.free, float64(r.ballast.free.Load()))
+	gauge(m.free, float64(r.ballast.Free.Load()))
 }
 
 func boolToFloat(b bool) float64 {

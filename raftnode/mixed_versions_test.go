@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -104,7 +105,7 @@ func TestOnlyAnExistingClusterMustBeFinalized(t *testing.T) {
 		"the flag":                     {state: formedAt(9), finalize: true},
 		"the flag on a read-only disk": {state: formedAt(9), finalize: true, isReadOnly: true, want: "writable"},
 	} {
-		r := &Replica{cfg: Config{Finalize: c.finalize}, dataDir: &dataDir{readOnly: c.isReadOnly}}
+		r := &Replica{cfg: Config{Finalize: c.finalize}, dataDir: &datadir.Dir{ReadOnly: c.isReadOnly}}
 		r.noteFormation(c.formedWith)
 		err := r.checkFinalized(c.state)
 		if errors.Is(err, ErrNotFinalized) != (c.want != "") || !strings.Contains(fmt.Sprint(err), c.want) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 )
 
 // This file supports clusters whose replicas are started and stopped by an orchestrator, so that no
@@ -31,7 +32,7 @@ func (c *Config) isTransient(name string) bool {
 // MustRejoin reports whether this replica was removed and would rejoin with a new ID if it were
 // restarted. Unlike IsRemoved, it ignores a ban that may be uncommitted.
 func (r *Replica) MustRejoin() bool {
-	if !r.cfg.isOrchestrated() || r.dataDir.readOnly {
+	if !r.cfg.isOrchestrated() || r.dataDir.ReadOnly {
 		return false
 	}
 	return r.removed.Load() || r.fsm.Committed().State.Barred(r.id)
@@ -57,7 +58,7 @@ func (r *Replica) leave(ctx context.Context) error {
 	if !r.MustRejoin() {
 		return nil
 	}
-	return r.dataDir.updateIdentity(func(is *identity) error {
+	return r.dataDir.UpdateIdentity(func(is *datadir.Identity) error {
 		is.Removed = true
 		return nil
 	})
@@ -66,8 +67,8 @@ func (r *Replica) leave(ctx context.Context) error {
 // resetIfRemoved moves the log of a removed replica aside and gives the replica a new ID. This is
 // safe because the removal is committed: no quorum depends on the old ID.
 func (r *Replica) resetIfRemoved() error {
-	was := r.dataDir.identity()
-	if !was.Removed || !r.cfg.isOrchestrated() || r.dataDir.readOnly {
+	was := r.dataDir.Identity()
+	if !was.Removed || !r.cfg.isOrchestrated() || r.dataDir.ReadOnly {
 		return nil
 	}
 	err := fsutil.MoveAside(filepath.Join(r.cfg.Dir, "raft"), filepath.Join(r.cfg.Dir, "removed", "raft"))

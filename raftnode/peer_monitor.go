@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -191,7 +192,7 @@ func (w *peerMonitor) compareHash(c peerState, now time.Time) {
 // happens if a data directory was copied or recovered, or if two clusters were formed
 // independently. This replica never dials them.
 func (w *peerMonitor) logForeignClusters() {
-	r, mine := w.r, w.r.dataDir.identity().ClusterID
+	r, mine := w.r, w.r.dataDir.Identity().ClusterID
 	for _, h := range r.cfg.Hints() {
 		isForeign := mine != "" && h.ClusterID != "" && h.ClusterID != mine
 		if isForeign && h.ID != r.id {
@@ -204,16 +205,16 @@ func (w *peerMonitor) logForeignClusters() {
 // they are available after a restart while those members are down.
 func (w *peerMonitor) saveKnownPeers() {
 	r := w.r
-	was := r.dataDir.identity().Known
-	var list []knownPeer
+	was := r.dataDir.Identity().Known
+	var list []datadir.KnownPeer
 	for _, m := range r.servers() {
 		id := string(m.ID)
 		if id == r.id {
 			continue
 		}
 		c, _ := r.peers.snapshotOf(id)
-		k := knownPeer{ID: id, Name: c.name, Address: c.address, Zone: c.report.Zone}
-		if i := slices.IndexFunc(was, func(old knownPeer) bool { return old.ID == id }); i >= 0 {
+		k := datadir.KnownPeer{ID: id, Name: c.name, Address: c.address, Zone: c.report.Zone}
+		if i := slices.IndexFunc(was, func(old datadir.KnownPeer) bool { return old.ID == id }); i >= 0 {
 			k.Name = cmp.Or(k.Name, was[i].Name)
 			k.Address = cmp.Or(k.Address, was[i].Address)
 			if c.name == "" { // no report since startup
@@ -222,11 +223,11 @@ func (w *peerMonitor) saveKnownPeers() {
 		}
 		list = append(list, k)
 	}
-	slices.SortFunc(list, func(a, b knownPeer) int { return cmp.Compare(a.ID, b.ID) })
-	if r.dataDir.readOnly || len(list) == 0 || slices.Equal(list, was) {
+	slices.SortFunc(list, func(a, b datadir.KnownPeer) int { return cmp.Compare(a.ID, b.ID) })
+	if r.dataDir.ReadOnly || len(list) == 0 || slices.Equal(list, was) {
 		return
 	}
-	err := r.dataDir.updateIdentity(func(is *identity) error {
+	err := r.dataDir.UpdateIdentity(func(is *datadir.Identity) error {
 		is.Known = list
 		return nil
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 )
 
 // unreachableAfter is how long a peer may fail to respond before it is considered unreachable:
@@ -71,7 +72,7 @@ func (c *peerState) unreachableSince() time.Time {
 // from replica.json.
 type peerTable struct {
 	name    string // name of the local replica
-	dataDir *dataDir
+	dataDir *datadir.Dir
 	hints   func() []Hint // returns the replicas discovered by gossip
 
 	mu    sync.Mutex
@@ -103,7 +104,7 @@ func (rs *peerTable) clockAt(id string, local time.Time) int64 {
 
 // nameOf returns the name of a replica, or a prefix of its ID if the name is unknown.
 func (rs *peerTable) nameOf(id string) string {
-	is := rs.dataDir.identity()
+	is := rs.dataDir.Identity()
 	if id == is.ID {
 		return rs.name
 	}
@@ -134,7 +135,7 @@ func (rs *peerTable) addressOf(id string) string {
 	if c, ok := rs.snapshotOf(id); ok && c.address != "" {
 		return c.address
 	}
-	for _, k := range rs.dataDir.identity().Known {
+	for _, k := range rs.dataDir.Identity().Known {
 		if k.ID == id {
 			return k.Address
 		}

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 )
 
 func TestPeerReachability(t *testing.T) {
@@ -76,7 +78,7 @@ func TestPeerIsStoppedOnlyWithEvidence(t *testing.T) {
 // idleReplica returns the voter lb1, which does not run. The given voters have just responded to it.
 func idleReplica(now time.Time, peers ...string) *Replica {
 	noHints := func() []Hint { return nil }
-	r := &Replica{id: "lb1", cfg: Config{Name: "lb1", Hints: noHints}, dataDir: new(dataDir), fsm: new(raftFSM), storedServers: []raft.Server{{ID: "lb1"}}}
+	r := &Replica{id: "lb1", cfg: Config{Name: "lb1", Hints: noHints}, dataDir: new(datadir.Dir), fsm: new(raftFSM), storedServers: []raft.Server{{ID: "lb1"}}}
 	r.peers.dataDir, r.peers.hints = r.dataDir, noHints
 	r.fsm.committed.Store(&Applied{State: fsm.New()})
 	r.fsm.published.Store(&Applied{State: fsm.New()})

@@ -80,7 +80,7 @@ func (r *Replica) ProposeAll(ctx context.Context, cmds []fsm.Command) (index uin
 // propose assigns IDs to cmds, commits them in one entry and waits until it is applied locally. It
 // returns the result of the first command.
 func (r *Replica) propose(ctx context.Context, cmds []fsm.Command) (res fsm.Result, index uint64, err error) {
-	if err := r.ballast.errIfFull(); err != nil {
+	if err := r.ballast.ErrIfFull(); err != nil {
 		return res, 0, err
 	}
 	for i := range cmds {

@@ -32,7 +32,7 @@ func (r *Replica) runReadOnly(ctx context.Context) error {
 	r.resigned.Store(true) // a leader that shuts down must not choose this replica as its successor
 	close(r.bootstrapper.done)
 	if free, err := fsutil.Free(r.cfg.Dir); err == nil {
-		r.ballast.free.Store(free)
+		r.ballast.Free.Store(free)
 	}
 	defer context.AfterFunc(ctx, func() { r.cancel(stopCause(ctx)) })()
 

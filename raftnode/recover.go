@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -90,7 +91,7 @@ func (r *Replica) Recover() (clusterID string, err error) {
 	now := Applied{At: time.Now()}
 	now.State, _, err = fsm.Apply(state, fsm.Entry{Schema: state.Schema(), Time: time.Now().UnixMilli(), Commands: []fsm.Command{form}})
 	if err == nil {
-		err = r.dataDir.updateIdentity(func(is *identity) error {
+		err = r.dataDir.UpdateIdentity(func(is *datadir.Identity) error {
 			is.ClusterID, is.Promise = "", nil // clear the ID so that the next start reads it from the state, whether or not Restart succeeds
 			return nil
 		})

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -17,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -42,7 +42,7 @@ const readRetryPeriod = 5 * time.Second
 // rejoinWithNewID moves a corrupt log aside and gives the replica a new identity. If that is not
 // safe, it returns an error with advice for the operator.
 func (r *Replica) rejoinWithNewID(damage error) error {
-	if r.standalone || len(r.cfg.Join) == 0 || len(r.dataDir.identity().Known) == 0 {
+	if r.standalone || len(r.cfg.Join) == 0 || len(r.dataDir.Identity().Known) == 0 {
 		return r.cfg.withAdvice(damage)
 	}
 	leader, err := r.findRemoteLeader()
@@ -51,7 +51,7 @@ func (r *Replica) rejoinWithNewID(damage error) error {
 	}
 	aside := filepath.Join(r.cfg.Dir, "damaged")
 	if !errors.Is(damage, ErrLostLog) {
-		if err := r.dataDir.copyIdentityTo(aside); err != nil {
+		if err := r.dataDir.CopyIdentityTo(aside); err != nil {
 			return err
 		}
 		// Move the log before changing the identity. A crash in between leaves an identity without
@@ -74,17 +74,17 @@ func (r *Replica) rejoinWithNewID(damage error) error {
 
 // renewID gives the replica a new identity, which belongs to no cluster. The log must be empty.
 func (r *Replica) renewID() error {
-	err := r.dataDir.updateIdentity(func(is *identity) error {
-		*is = identity{ID: uuid.New().String(), Created: time.Now().UTC(), Version: is.Version, Known: is.Known}
+	err := r.dataDir.UpdateIdentity(func(is *datadir.Identity) error {
+		*is = datadir.Identity{ID: uuid.New().String(), Created: time.Now().UTC(), Version: is.Version, Known: is.Known}
 		return nil
 	})
-	r.id = r.dataDir.identity().ID
+	r.id = r.dataDir.Identity().ID
 	return err
 }
 
 // findRemoteLeader returns the name of another replica that is the leader of this cluster.
 func (r *Replica) findRemoteLeader() (string, error) {
-	is := r.dataDir.identity()
+	is := r.dataDir.Identity()
 	id := uuid.New().String() // a temporary ID, because the old one must not appear to be alive
 	creds := r.cfg.Credentials
 	if creds == nil {
@@ -136,16 +136,4 @@ func fetchReport(ctx context.Context, port *transport.Port, id string) (rep Repo
 		return rep, err
 	}
 	return rep, json.Unmarshal(body, &rep)
-}
-
-// copyIdentityTo saves a copy of replica.json in dir.
-func (h *dataDir) copyIdentityTo(dir string) error {
-	b, err := os.ReadFile(h.identityPath())
-	if err == nil {
-		err = os.MkdirAll(dir, 0o700)
-	}
-	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, "replica.json"), b, 0o600)
-	}
-	return err
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
+	"github.com/quorate/quorate/raftnode/internal/rafttransport"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -33,8 +35,8 @@ type Replica struct {
 
 	expireAfter atomic.Int64 // see SetExpireAfter
 
-	dataDir  *dataDir        // the data directory and replica.json
-	ballast  ballast         // reserves disk space for Raft
+	dataDir  *datadir.Dir    // the data directory and replica.json
+	ballast  datadir.Ballast // reserves disk space for Raft
 	store    *logstore.Store // Raft's log and snapshots
 	fsm      *raftFSM        // the replicated state machine
 	archiver *archiver       // records committed entries for replay
@@ -55,7 +57,7 @@ type Replica struct {
 	pending      pendingRoutes              // workers with a locally proposed command in flight
 	pauses       *pauseDetector
 
-	confirmations confirmations // see confirmingTransport
+	confirmations rafttransport.Confirmations // see confirmingTransport
 
 	stopping atomic.Bool                // the shutdown has been announced to the peers
 	resigned atomic.Bool                // this replica declines leadership
@@ -92,7 +94,7 @@ func Open(c Config) (*Replica, error) {
 		standalone: c.Listen == "",
 		log:        c.Log,
 		started:    now,
-		ballast:    ballast{dir: c.Dir, log: c.Log},
+		ballast:    datadir.Ballast{Dir: c.Dir, Log: c.Log},
 		metrics:    newMetrics(),
 		refusals:   refusalLog{log: c.Log},
 		ready:      make(chan struct{}),
@@ -112,11 +114,11 @@ func Open(c Config) (*Replica, error) {
 
 func (r *Replica) open(now time.Time) error {
 	var err error
-	r.ballast.checkAtStartup()
-	if r.dataDir, err = openDataDir(r.cfg.Dir, now); err != nil {
+	r.ballast.CheckAtStartup()
+	if r.dataDir, err = datadir.Open(r.cfg.Dir, now); err != nil {
 		return r.cfg.withAdvice(err)
 	}
-	r.id = r.dataDir.identity().ID
+	r.id = r.dataDir.Identity().ID
 	r.peers = peerTable{name: r.cfg.Name, dataDir: r.dataDir, hints: r.cfg.Hints}
 	if err := r.resetIfRemoved(); err != nil {
 		return err
@@ -129,7 +131,7 @@ func (r *Replica) open(now time.Time) error {
 		time.Sleep(readRetryPeriod / 10)
 		boot, err = r.loadStore()
 	}
-	if isDamage(err) && !r.dataDir.readOnly {
+	if isDamage(err) && !r.dataDir.ReadOnly {
 		if err := r.rejoinWithNewID(err); err != nil {
 			return err
 		}
@@ -142,10 +144,10 @@ func (r *Replica) open(now time.Time) error {
 	if err := r.checkFinalized(boot.State); err != nil {
 		return err
 	}
-	if err := r.dataDir.recordVersion(r.cfg.Version); err != nil {
+	if err := r.dataDir.RecordVersion(r.cfg.Version); err != nil {
 		return err
 	}
-	if r.dataDir.readOnly {
+	if r.dataDir.ReadOnly {
 		stored, err := r.store.Configuration()
 		if err != nil {
 			return r.cfg.withAdvice(err)
@@ -177,7 +179,7 @@ func (r *Replica) open(now time.Time) error {
 		OnRestore: r.archiver.onRestore,
 		Fatal:     r.fail,
 	})
-	r.ballast.onSpaceFreed = r.archiver.onSpaceFreed
+	r.ballast.OnSpaceFreed = r.archiver.onSpaceFreed
 	r.store.OnCut(r.fsm.onTruncate)
 	r.store.OnReplaced(r.onEntriesReplaced)
 	if boot.Index != 0 {
@@ -193,8 +195,8 @@ func (r *Replica) open(now time.Time) error {
 func (r *Replica) loadStore() (b bootState, err error) {
 	r.store, err = logstore.Open(logstore.Config{
 		Dir:      r.cfg.Dir,
-		ReadOnly: r.dataDir.readOnly,
-		Spare:    ballastSize,
+		ReadOnly: r.dataDir.ReadOnly,
+		Spare:    datadir.BallastSize,
 		Log:      r.log,
 		Raft:     newRaftLogger(r.log),
 		Disk:     func(d logstore.Disk) logstore.Disk { return hookedLog{d, r.cfg.LogWrites} },
@@ -208,9 +210,9 @@ func (r *Replica) loadStore() (b bootState, err error) {
 	b, err = loadBootState(r.store)
 	switch {
 	case err != nil:
-	case r.dataDir.identity().ClusterID != "" && b.Last == 0:
+	case r.dataDir.Identity().ClusterID != "" && b.Last == 0:
 		err = fmt.Errorf("%s: %w", r.cfg.Dir, ErrLostLog)
-	case r.dataDir.isNew && b.Last != 0:
+	case r.dataDir.IsNew && b.Last != 0:
 		err = fmt.Errorf("%s: %w", r.cfg.Dir, ErrLostIdentity)
 	}
 	if err != nil {
@@ -232,7 +234,7 @@ func (r *Replica) Close() error {
 			err = errors.Join(err, r.store.Close())
 		}
 		if r.dataDir != nil {
-			err = errors.Join(err, r.dataDir.close())
+			err = errors.Join(err, r.dataDir.Close())
 		}
 	})
 	return err
@@ -259,7 +261,7 @@ func (r *Replica) Run(ctx context.Context) error {
 
 // run returns once all goroutines have exited, which may never happen on a failing disk.
 func (r *Replica) run(ctx context.Context) (err error) {
-	if r.dataDir.readOnly {
+	if r.dataDir.ReadOnly {
 		return r.runReadOnly(ctx)
 	}
 	archiving, endArchive := context.WithCancel(context.Background())
@@ -300,7 +302,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 		r.bootstrapper.run,
 		r.forwarder.run,
 		r.checkClusterFinalized,
-		func(ctx context.Context) { r.ballast.monitorFreeSpace(ctx, r.store.Unwritten) },
+		func(ctx context.Context) { r.ballast.MonitorFreeSpace(ctx, r.store.Unwritten) },
 	} {
 		duties.Go(func() { duty(r.done) })
 	}
@@ -371,7 +373,7 @@ func (r *Replica) checkStandalone() error {
 func (r *Replica) ID() string { return r.id }
 
 // ClusterID returns the cluster ID, or "" if this replica does not belong to a cluster yet.
-func (r *Replica) ClusterID() string { return r.dataDir.identity().ClusterID }
+func (r *Replica) ClusterID() string { return r.dataDir.Identity().ClusterID }
 
 // State returns the routing state and its index. Applied.State is never nil.
 func (r *Replica) State() Applied { return r.fsm.State() }
@@ -389,7 +391,7 @@ func (r *Replica) servers() []raft.Server {
 // recordClusterID writes the cluster ID to replica.json when it first appears in the state.
 func (r *Replica) recordClusterID(s *fsm.State) {
 	id := s.ClusterID()
-	was := r.dataDir.identity()
+	was := r.dataDir.Identity()
 	if id == "" || id == was.ClusterID {
 		return
 	}
@@ -397,7 +399,7 @@ func (r *Replica) recordClusterID(s *fsm.State) {
 		r.fail(fmt.Errorf("%s belongs to cluster %s, but its Raft log belongs to %s", r.cfg.Dir, was.ClusterID, id))
 		return
 	}
-	err := r.dataDir.updateIdentity(func(is *identity) error {
+	err := r.dataDir.UpdateIdentity(func(is *datadir.Identity) error {
 		is.ClusterID, is.Promise = id, nil
 		return nil
 	})

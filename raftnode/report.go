@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/worker/eligibility"
 	"github.com/quorate/quorate/internal/worker/errorrate"
 	"github.com/quorate/quorate/internal/worker/restartgate"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 )
 
 // A Report is the status that a replica sends to its peers every second. Config.Report supplies the
@@ -75,24 +76,24 @@ type Report struct {
 
 	ACME ACMEReport `json:"acme,omitzero"`
 
-	ID        string    `json:"id"`
-	Name      string    `json:"name"`
-	Zone      string    `json:"zone,omitempty"` // its Config.Zone; see Member.Zone for the zone in effect
-	ClusterID string    `json:"cluster_id"`     // empty if it belongs to no cluster
-	Secrets   []string  `json:"secrets"`        // fingerprints (Secret.String); the first is used, all are accepted
-	Promise   *Promise  `json:"promise,omitempty"`
-	Expect    int       `json:"expect"` // the replica's cluster.bootstrap_expect setting
-	Version   string    `json:"version"`
-	Schema    uint16    `json:"schema"` // newest log schema version that the replica supports
-	StartedAt time.Time `json:"started_at"`
-	Clock     int64     `json:"clock_ms"`           // creation time of the report by its own clock, in Unix ms
-	Moved     *Moved    `json:"moved,omitempty"`    // the last leadership transfer requested through this replica
-	Resigned  bool      `json:"resigned,omitempty"` // the replica declines leadership
-	Stopping  bool      `json:"stopping,omitempty"`
-	Leaving   bool      `json:"leaving,omitempty"`      // the replica requests its removal from the leader
-	Role      string    `json:"role"`                   // leader, follower, candidate, non-voter
-	LeadsFor  int64     `json:"leads_for_ms,omitempty"` // time since its election; set by the leader only
-	Trouble   []Problem `json:"trouble,omitempty"`      // problems that only this replica can observe, such as disk errors
+	ID        string           `json:"id"`
+	Name      string           `json:"name"`
+	Zone      string           `json:"zone,omitempty"` // its Config.Zone; see Member.Zone for the zone in effect
+	ClusterID string           `json:"cluster_id"`     // empty if it belongs to no cluster
+	Secrets   []string         `json:"secrets"`        // fingerprints (Secret.String); the first is used, all are accepted
+	Promise   *datadir.Promise `json:"promise,omitempty"`
+	Expect    int              `json:"expect"` // the replica's cluster.bootstrap_expect setting
+	Version   string           `json:"version"`
+	Schema    uint16           `json:"schema"` // newest log schema version that the replica supports
+	StartedAt time.Time        `json:"started_at"`
+	Clock     int64            `json:"clock_ms"`           // creation time of the report by its own clock, in Unix ms
+	Moved     *Moved           `json:"moved,omitempty"`    // the last leadership transfer requested through this replica
+	Resigned  bool             `json:"resigned,omitempty"` // the replica declines leadership
+	Stopping  bool             `json:"stopping,omitempty"`
+	Leaving   bool             `json:"leaving,omitempty"`      // the replica requests its removal from the leader
+	Role      string           `json:"role"`                   // leader, follower, candidate, non-voter
+	LeadsFor  int64            `json:"leads_for_ms,omitempty"` // time since its election; set by the leader only
+	Trouble   []Problem        `json:"trouble,omitempty"`      // problems that only this replica can observe, such as disk errors
 
 	// WriteTime is the median duration of the recent writes to the Raft log, and at least 1.
 	WriteTime int64 `json:"write_time_ms,omitempty"`

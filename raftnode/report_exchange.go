@@ -193,7 +193,7 @@ func (r *Replica) peerIDs() []string {
 	for _, s := range r.servers() {
 		ids[string(s.ID)] = true
 	}
-	mine := r.dataDir.identity().ClusterID
+	mine := r.dataDir.Identity().ClusterID
 	state := r.State().State
 	for _, h := range r.cfg.Hints() {
 		if state.Barred(h.ID) {

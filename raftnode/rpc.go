@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -79,7 +80,7 @@ func (r *Replica) rpcHandler() http.Handler {
 	mux.HandleFunc("POST /v1/worker", jsonHandler(func(_ string, q workerQuery) (Report, error) { return r.cfg.WorkerReport(q.Route, q.Context), nil }))
 	mux.HandleFunc("POST /v1/ready", jsonHandler(func(_ string, q ReadinessQuery) (string, error) { return r.unready(context.Background(), q), nil }))
 	mux.HandleFunc("POST /v1/hash", jsonHandler(func(_ string, q hashRequest) (hashResponse, error) { return r.hashAt(q), nil }))
-	mux.HandleFunc("POST /v1/promise", jsonHandler(func(caller string, p Promise) (struct{}, error) {
+	mux.HandleFunc("POST /v1/promise", jsonHandler(func(caller string, p datadir.Promise) (struct{}, error) {
 		return struct{}{}, r.bootstrapper.handlePromise(caller, p)
 	}))
 	mux.HandleFunc("POST /v1/history", r.archiver.handler(packEntries))

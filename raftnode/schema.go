@@ -53,11 +53,11 @@ func (r *Replica) initialSchema(s *fsm.State) uint16 {
 
 // checkFinalized returns an error if s is too old to serve with, and this replica may not raise it.
 func (r *Replica) checkFinalized(s *fsm.State) error {
-	mayRaise := r.cfg.Finalize && !r.dataDir.readOnly
+	mayRaise := r.cfg.Finalize && !r.dataDir.ReadOnly
 	if s.Schema() >= fsm.MinSchema || r.initialSchema(s) != 0 || mayRaise {
 		return nil
 	}
-	if r.dataDir.readOnly {
+	if r.dataDir.ReadOnly {
 		return fmt.Errorf("%w. Either way, first make %s writable", NotFinalizedError(s), r.cfg.Dir)
 	}
 	return NotFinalizedError(s)

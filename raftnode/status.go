@@ -121,7 +121,7 @@ func (r *Replica) localReport() Report {
 		rep.TicketKeys = r.cfg.TicketKeys.Digest()
 	}
 	a := r.State()
-	is := r.dataDir.identity()
+	is := r.dataDir.Identity()
 	rep.ID = r.id
 	rep.Name = r.cfg.Name
 	rep.ClusterID = is.ClusterID

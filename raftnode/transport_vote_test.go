@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -63,15 +64,15 @@ func TestVoteForNewVoter(t *testing.T) {
 // newID creates the data directory of a new replica and returns its ID.
 func newID(t *testing.T, c *testCluster, name string) raft.ServerID {
 	t.Helper()
-	h, err := openDataDir(filepath.Join(c.dir, name), time.Now())
+	h, err := datadir.Open(filepath.Join(c.dir, name), time.Now())
 	if err == nil {
-		err = h.recordVersion("1.0.0")
+		err = h.RecordVersion("1.0.0")
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer h.close()
-	return raft.ServerID(h.identity().ID)
+	defer h.Close()
+	return raft.ServerID(h.Identity().ID)
 }
 
 // writeLog stores the given entries and sets the current term to 1, for a replica that has never

@@ -74,12 +74,12 @@ func (v *verifier) drainQueue() []func(error) {
 // therefore repeated until a quorum has responded to new requests; see confirmingTransport.
 func (l *leadership) verifyLeader(ctx context.Context) error {
 	r := l.r
-	v := r.confirmations.begin(l.term)
+	v := r.confirmations.Begin(l.term)
 	for ctx.Err() == nil && r.raft.CurrentTerm() == l.term {
 		if err := l.waitFuture(r.raft.VerifyLeader()); err != nil {
 			return fmt.Errorf("%w: %w", errNotLeader, err)
 		}
-		if r.confirmations.hasQuorum(v, raft.ServerID(r.id), r.servers()) {
+		if r.confirmations.HasQuorum(v, raft.ServerID(r.id), r.servers()) {
 			return nil
 		}
 	}

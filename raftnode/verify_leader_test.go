@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/quorate/quorate/internal/syncutil"
 )
 
@@ -97,29 +96,6 @@ func TestDelayedResponsesDoNotConfirmAReplacedLeader(t *testing.T) {
 	})
 }
 
-func TestOnlyVotersConfirmTheCurrentVerification(t *testing.T) {
-	servers := []raft.Server{{ID: "leader"}, {ID: "a"}, {ID: "b"}, {ID: "standby", Suffrage: raft.Nonvoter}}
-	var c confirmations
-	earlier, current := c.begin(2), c.begin(2)
-	for _, step := range []struct {
-		name      string
-		follower  raft.ServerID
-		confirmed verification
-		want      bool
-	}{
-		{"an earlier round", "a", earlier, false},
-		{"another term", "b", verification{term: 1, round: current.round}, false},
-		{"a non-voter", "standby", current, false},
-		{"a voter", "a", current, true},
-		{"its overtaken response", "a", earlier, true},
-	} {
-		c.record(step.follower, step.confirmed)
-		if got := c.hasQuorum(current, "leader", servers); got != step.want {
-			t.Errorf("after %s: quorum %t, want %t", step.name, got, step.want)
-		}
-	}
-}
-
 // If the term ends during a verification, nothing has been written, so the caller can retry on the
 // next leader.
 func TestFailedVerificationCanBeRetried(t *testing.T) {
@@ -134,32 +110,6 @@ func TestFailedVerificationCanBeRetried(t *testing.T) {
 			t.Errorf("got %v, want an error that allows a retry", err)
 		}
 	})
-}
-
-// A fixedResponseTransport gives the same response to every AppendEntries request.
-type fixedResponseTransport struct {
-	peerTransport
-	response raft.AppendEntriesResponse
-}
-
-func (t fixedResponseTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
-	*a = t.response
-	return nil
-}
-
-func TestRejectedHeartbeatDoesNotConfirmLeadership(t *testing.T) {
-	servers := []raft.Server{{ID: "leader"}, {ID: "a"}, {ID: "b"}}
-	for _, response := range []raft.AppendEntriesResponse{{Term: 2, Success: true}, {Term: 3}} {
-		var c confirmations
-		current := c.begin(2)
-		peers := confirmingTransport{fixedResponseTransport{response: response}, &c}
-		if err := peers.AppendEntries("a", "", &raft.AppendEntriesRequest{Term: 2}, new(raft.AppendEntriesResponse)); err != nil {
-			t.Fatal(err)
-		}
-		if got := c.hasQuorum(current, "leader", servers); got != response.Success {
-			t.Errorf("after a response in term %d: quorum %t, want %t", response.Term, got, response.Success)
-		}
-	}
 }
 
 func TestLeadershipIsVerifiedOnlyWithinItsTerm(t *testing.T) {

@@ -36,7 +36,7 @@ func (r *Replica) zoneOf(id string) (zone string, known bool) {
 	if peer, _ := r.peers.snapshotOf(id); peer.name != "" {
 		return m.OfReplica(peer.report.Zone, peer.address), true
 	}
-	for _, k := range r.dataDir.identity().Known {
+	for _, k := range r.dataDir.Identity().Known {
 		if k.ID == id && k.Name != "" {
 			return m.OfReplica(k.Zone, k.Address), true
 		}

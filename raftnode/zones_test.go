@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/datadir"
 	"github.com/quorate/quorate/raftnode/internal/membership"
 	"github.com/quorate/quorate/test/statetest"
 	"github.com/quorate/quorate/test/testenv"
@@ -120,7 +121,7 @@ func TestZoneOfAnUnreachableMember(t *testing.T) {
 		awaitVoterZones(t, "abc", trio...)
 		gone := trio[1].ID()
 		eventually(t, "lb1 has saved the zone", func() bool {
-			return slices.ContainsFunc(trio[0].dataDir.identity().Known, func(k knownPeer) bool { return k.Zone == "c" })
+			return slices.ContainsFunc(trio[0].dataDir.Identity().Known, func(k datadir.KnownPeer) bool { return k.Zone == "c" })
 		})
 		c.kill(trio[1])
 		for range 2 { // the second restart reads what the first has saved
@@ -147,7 +148,19 @@ func TestStoredZoneIsKnownOnlyIfTheMemberHasReported(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	settings.Zones = []fsm.Zone{{Name: "west"}}
 	r.fsm.published.Store(&Applied{State: statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings})})
-	r.dataDir.current.Known = []knownPeer{{ID: "lb2", Name: "lb2", Zone: "west"}, {ID: "lb3", Address: "127.0.0.1:7301"}}
+	var err error
+	r.dataDir, err = datadir.Open(t.TempDir(), time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.dataDir.Close()
+	err = r.dataDir.UpdateIdentity(func(is *datadir.Identity) error {
+		is.Known = []datadir.KnownPeer{{ID: "lb2", Name: "lb2", Zone: "west"}, {ID: "lb3", Address: "127.0.0.1:7301"}}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for id, want := range map[string]string{"lb2": "west", "lb3": ""} {
 		if got, known := r.zoneOf(id); got != want || known != (want != "") {
 			t.Errorf("%s: got %q, %t", id, got, known)

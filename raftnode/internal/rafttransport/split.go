@@ -1,4 +1,4 @@
-package raftnode
+package rafttransport
 
 import "github.com/hashicorp/raft"
 

@@ -1,4 +1,4 @@
-package raftnode
+package rafttransport
 
 import (
 	"context"
@@ -18,9 +18,9 @@ import (
 // The announcement is an ordinary AppendEntries request without entries, at the position that the follower
 // has acknowledged in this term. Raft never sees the response.
 type commitTransport struct {
-	peerTransport
+	Transport
 	commitIndex  func() uint64
-	replicatesTo func(to raft.ServerID, term uint64) bool // see Replica.replicatesTo
+	replicatesTo func(to raft.ServerID, term uint64) bool // see Config
 
 	open       context.Context
 	cancel     context.CancelFunc
@@ -35,8 +35,8 @@ type commitTransport struct {
 // An announcer looks for a new commit index at an interval that doubles between these limits.
 const minAnnounceDelay, maxAnnounceDelay = time.Millisecond, 10 * time.Millisecond
 
-func newCommitTransport(t peerTransport, commitIndex func() uint64, replicatesTo func(raft.ServerID, uint64) bool) *commitTransport {
-	c := &commitTransport{peerTransport: t, commitIndex: commitIndex, replicatesTo: replicatesTo, behind: map[raft.ServerID]*raft.AppendEntriesRequest{}}
+func newCommitTransport(t Transport, commitIndex func() uint64, replicatesTo func(raft.ServerID, uint64) bool) *commitTransport {
+	c := &commitTransport{Transport: t, commitIndex: commitIndex, replicatesTo: replicatesTo, behind: map[raft.ServerID]*raft.AppendEntriesRequest{}}
 	c.open, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -47,12 +47,12 @@ func (t *commitTransport) Close() error {
 	t.cancel()
 	t.mu.Unlock()
 	defer t.announcers.Wait()
-	return t.peerTransport.Close()
+	return t.Transport.Close()
 }
 
 func (t *commitTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
-	err := t.peerTransport.AppendEntries(id, to, q, a)
-	if err != nil || !a.Success || isHeartbeat(q) {
+	err := t.Transport.AppendEntries(id, to, q, a)
+	if err != nil || !a.Success || IsHeartbeat(q) {
 		return err
 	}
 	next := *q
@@ -118,7 +118,7 @@ func (t *commitTransport) announceOnce(id raft.ServerID, to raft.ServerAddress, 
 	if index > q.LeaderCommitIndex {
 		q.LeaderCommitIndex = index
 		sent, a := *q, raft.AppendEntriesResponse{}
-		if t.peerTransport.AppendEntries(id, to, &sent, &a) != nil || !a.Success {
+		if t.Transport.AppendEntries(id, to, &sent, &a) != nil || !a.Success {
 			return true
 		}
 	}

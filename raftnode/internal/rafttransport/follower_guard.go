@@ -1,4 +1,4 @@
-package raftnode
+package rafttransport
 
 import (
 	"context"
@@ -12,18 +12,18 @@ import (
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
-// followerGuard enforces the follower rules of the Raft paper that hashicorp/raft v1.8.0 omits, by
+// FollowerGuard enforces the follower rules of the Raft paper that hashicorp/raft v1.8.0 omits, by
 // correcting requests before the library sees them. It never accepts a request on its own authority:
 // the term check and the consistency check always run in Raft's main loop.
 //
 // See docs/decisions/0002-log-store.md.
-type followerGuard struct{ store *logstore.Store }
+type FollowerGuard struct{ Store *logstore.Store }
 
-// deliverRPC passes one incoming RPC to Raft's main loop, unless ctx is done first.
-func (g followerGuard) deliverRPC(ctx context.Context, rpc raft.RPC, mainLoop chan<- raft.RPC) {
+// DeliverRPC passes one incoming RPC to Raft's main loop, unless ctx is done first.
+func (g FollowerGuard) DeliverRPC(ctx context.Context, rpc raft.RPC, mainLoop chan<- raft.RPC) {
 	switch q := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		if !isHeartbeat(q) {
+		if !IsHeartbeat(q) {
 			rpc.Command = g.correctAppend(*q)
 		}
 	case *raft.InstallSnapshotRequest:
@@ -42,12 +42,12 @@ func (g followerGuard) deliverRPC(ctx context.Context, rpc raft.RPC, mainLoop ch
 }
 
 // correctAppend returns the request that Raft processes in place of q.
-func (g followerGuard) correctAppend(q raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+func (g FollowerGuard) correctAppend(q raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	clampCommitIndex(&q)
 	if len(q.Entries) > 0 { // a request without entries has nothing to skip, so avoid the store lookup
 		g.skipCompacted(&q)
 	}
-	q.PrevLogTerm = g.store.TermInRaft(q.PrevLogEntry, q.PrevLogTerm)
+	q.PrevLogTerm = g.Store.TermInRaft(q.PrevLogEntry, q.PrevLogTerm)
 	return &q
 }
 
@@ -81,8 +81,8 @@ func clampCommitIndex(q *raft.AppendEntriesRequest) {
 // same ones, and skipping them is safe. If q reaches the oldest entry that the store knows, Raft
 // compares the leader's term for that entry as usual. If q ends earlier, there is nothing to compare
 // or store. Raft then only checks the leader's term, and the leader advances to the end of q.
-func (g followerGuard) skipCompacted(q *raft.AppendEntriesRequest) {
-	oldest, term, compacted := g.store.CompactedPast(q.PrevLogEntry)
+func (g FollowerGuard) skipCompacted(q *raft.AppendEntriesRequest) {
+	oldest, term, compacted := g.Store.CompactedPast(q.PrevLogEntry)
 	if !compacted {
 		return
 	}
@@ -118,7 +118,7 @@ func (g followerGuard) skipCompacted(q *raft.AppendEntriesRequest) {
 //
 // The test is an empty AppendEntries request that follows the snapshot's last entry. It succeeds
 // exactly if the leader's term is current and the logs match up to that entry.
-func (g followerGuard) fastForward(ctx context.Context, q *raft.InstallSnapshotRequest, mainLoop chan<- raft.RPC) bool {
+func (g FollowerGuard) fastForward(ctx context.Context, q *raft.InstallSnapshotRequest, mainLoop chan<- raft.RPC) bool {
 	probe := raft.AppendEntriesRequest{
 		RPCHeader:         q.RPCHeader,
 		Term:              q.Term,
@@ -145,7 +145,8 @@ func (g followerGuard) fastForward(ctx context.Context, q *raft.InstallSnapshotR
 	}
 }
 
-var errEntryCompacted = errors.New("an entry was compacted while the request was being built")
+// ErrEntryCompacted makes Raft build an AppendEntries request again.
+var ErrEntryCompacted = errors.New("an entry was compacted while the request was being built")
 
 // guardOutgoing returns the request that a leader sends in place of q.
 //
@@ -156,10 +157,10 @@ var errEntryCompacted = errors.New("an entry was compacted while the request was
 // follower would store in place of the command. After the error Raft builds a new request, finds that
 // the preceding entry is gone, and sends a snapshot.
 //
-// The commit index is also clamped here, to protect followers that run a version without followerGuard.
+// The commit index is also clamped here, to protect followers that run a version without FollowerGuard.
 func guardOutgoing(q *raft.AppendEntriesRequest) (*raft.AppendEntriesRequest, error) {
 	if slices.ContainsFunc(q.Entries, logstore.IsPlaceholder) {
-		return nil, errEntryCompacted
+		return nil, ErrEntryCompacted
 	}
 	clamped := *q
 	clampCommitIndex(&clamped)

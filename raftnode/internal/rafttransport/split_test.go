@@ -1,4 +1,4 @@
-package raftnode
+package rafttransport
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 
 // recordingFollower records requests, and rejects those after the first few.
 type recordingFollower struct {
-	peerTransport
+	Transport
 	accepts  int
 	requests []string
 }
@@ -29,7 +29,7 @@ func TestLargeAppendIsSentInParts(t *testing.T) {
 	parts := []string{"2 after 10:1, commit 12", "1 after 12:3, commit 13", "2 after 13:4, commit 14"}
 	for accepts := range len(parts) + 1 {
 		follower := &recordingFollower{accepts: accepts}
-		leader := backoffTransport{peerTransport: follower}
+		leader := backoffTransport{Transport: follower}
 		var a raft.AppendEntriesResponse
 		err := leader.AppendEntries("lb2", "lb2", &q, &a)
 		want := parts[:min(accepts+1, len(parts))]

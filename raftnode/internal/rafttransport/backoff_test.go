@@ -1,4 +1,4 @@
-package raftnode
+package rafttransport
 
 import (
 	"io"
@@ -11,7 +11,7 @@ import (
 
 // A truncatingFollower accepts requests, but its first responses break off after the field Success.
 type truncatingFollower struct {
-	peerTransport
+	Transport
 	failures, requests int
 }
 
@@ -28,7 +28,7 @@ func (f *truncatingFollower) AppendEntries(_ raft.ServerID, _ raft.ServerAddress
 
 func alwaysReplicates(raft.ServerID, uint64) bool { return true }
 
-func appendFifthEntry(t peerTransport) error {
+func appendFifthEntry(t Transport) error {
 	q := &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 4, Entries: []*raft.Log{{Index: 5, Term: 2}}}
 	return t.AppendEntries("lb2", "lb2", q, new(raft.AppendEntriesResponse))
 }
@@ -36,7 +36,7 @@ func appendFifthEntry(t peerTransport) error {
 func TestFailedAppendIsRetriedOnceAfterAHeartbeat(t *testing.T) {
 	for failures, want := range map[int]error{1: nil, 2: io.ErrUnexpectedEOF} {
 		follower := &truncatingFollower{failures: failures}
-		leader := &backoffTransport{peerTransport: follower, replicatesTo: alwaysReplicates,
+		leader := &backoffTransport{Transport: follower, replicatesTo: alwaysReplicates,
 			lastHeartbeat: map[raft.ServerID]time.Time{"lb2": time.Now().Add(time.Hour)}}
 		if err := appendFifthEntry(leader); err != want || follower.requests != 2 {
 			t.Errorf("%d failures: got %v after %d requests", failures, err, follower.requests)
@@ -46,7 +46,7 @@ func TestFailedAppendIsRetriedOnceAfterAHeartbeat(t *testing.T) {
 
 func TestTruncatedResponseAcknowledgesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		follower, confirmed := &truncatingFollower{failures: 2}, new(confirmations)
+		follower, confirmed := &truncatingFollower{failures: 2}, new(Confirmations)
 		leader := newCommitTransport(confirmingTransport{follower, confirmed}, func() uint64 { return 5 }, alwaysReplicates)
 		defer leader.Close()
 		if err := appendFifthEntry(leader); err != io.ErrUnexpectedEOF || len(confirmed.latest) > 0 {
@@ -60,7 +60,7 @@ func TestTruncatedResponseAcknowledgesNothing(t *testing.T) {
 
 func TestDeposedLeaderDoesNotRetryAnAppend(t *testing.T) {
 	follower := &truncatingFollower{failures: 1}
-	leader := &backoffTransport{peerTransport: follower, replicatesTo: func(raft.ServerID, uint64) bool { return false }}
+	leader := &backoffTransport{Transport: follower, replicatesTo: func(raft.ServerID, uint64) bool { return false }}
 	if err := appendFifthEntry(leader); err != io.ErrUnexpectedEOF || follower.requests != 1 {
 		t.Errorf("got %v after %d requests", err, follower.requests)
 	}

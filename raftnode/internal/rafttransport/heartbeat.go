@@ -1,10 +1,6 @@
-package raftnode
+package rafttransport
 
-import (
-	"time"
-
-	"github.com/hashicorp/raft"
-)
+import "github.com/hashicorp/raft"
 
 // SetHeartbeatHandler implements raft.Transport.
 //
@@ -36,26 +32,7 @@ func (t *votingTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	})
 }
 
-// isHeartbeat reports whether q carries no log position. Raft's transport uses the same test.
-func isHeartbeat(q *raft.AppendEntriesRequest) bool {
+// IsHeartbeat reports whether q carries no log position. Raft's transport uses the same test.
+func IsHeartbeat(q *raft.AppendEntriesRequest) bool {
 	return len(q.Entries) == 0 && q.PrevLogEntry == 0 && q.LeaderCommitIndex == 0
-}
-
-// followsIn reports whether a heartbeat of this term can bypass Raft's main loop.
-func (r *Replica) followsIn(term uint64) bool {
-	select {
-	case <-r.ready:
-		return isSettledFollower(r.raft, term, r.raftTimeout())
-	default:
-		return false // Raft is still starting
-	}
-}
-
-// isSettledFollower reports whether node is a follower in term and is not about to start an election.
-//
-// The main loop keeps running between this check and the handling of the heartbeat, so the state must
-// also hold for a while afterwards. A follower becomes a candidate on its own only after a full timeout
-// without contact. Requiring contact within half of the timeout leaves the other half for the handler.
-func isSettledFollower(node *raft.Raft, term uint64, timeout time.Duration) bool {
-	return node.State() == raft.Follower && node.CurrentTerm() == term && time.Since(node.LastContact()) < timeout/2
 }

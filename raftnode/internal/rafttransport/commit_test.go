@@ -1,4 +1,4 @@
-package raftnode
+package rafttransport
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 
 // An announcementRig is the leader's side of a commitTransport, with a follower that records the announcements.
 type announcementRig struct {
-	peerTransport
+	Transport
 	transport *commitTransport
 	commit    atomic.Uint64
 	deposed   atomic.Bool
@@ -126,7 +126,7 @@ func TestRejectionConfirmsNothingAndEndsTheAnnouncements(t *testing.T) {
 		r.wantAfter(t, time.Second, "4 at 5/2")
 		r.commit.Store(5)
 		r.wantAfter(t, time.Second)
-		confirmed := new(confirmations)
+		confirmed := new(Confirmations)
 		if err := appendFifthEntry(confirmingTransport{r, confirmed}); err != nil || len(confirmed.latest) > 0 {
 			t.Errorf("got %v, and the confirmations %v", err, confirmed.latest)
 		}

@@ -1,4 +1,4 @@
-package raftnode
+package rafttransport
 
 import (
 	"context"
@@ -29,7 +29,7 @@ type votingTransport struct {
 	servers func() []raft.Server   // returns the local Raft configuration
 	follows func(term uint64) bool // whether a heartbeat can take the fast path; see SetHeartbeatHandler
 
-	guard followerGuard
+	guard FollowerGuard
 
 	requests chan raft.RPC // consumed by Raft's main loop
 	open     context.Context
@@ -37,7 +37,7 @@ type votingTransport struct {
 	relaying sync.WaitGroup
 }
 
-func newVotingTransport(t *backoffTransport, servers func() []raft.Server, follows func(term uint64) bool, guard followerGuard) *votingTransport {
+func newVotingTransport(t *backoffTransport, servers func() []raft.Server, follows func(term uint64) bool, guard FollowerGuard) *votingTransport {
 	v := &votingTransport{backoffTransport: t, servers: servers, follows: follows, guard: guard, requests: make(chan raft.RPC)}
 	v.open, v.cancel = context.WithCancel(context.Background())
 	v.relaying.Go(v.relayRPCs)
@@ -65,7 +65,7 @@ func (t *votingTransport) relayRPCs() {
 			case *raft.RequestVoteRequest:
 				c.ID = t.asVoter(c.ID)
 			}
-			t.guard.deliverRPC(t.open, q, t.requests)
+			t.guard.DeliverRPC(t.open, q, t.requests)
 		case <-t.open.Done():
 			return
 		}

@@ -1,8 +1,7 @@
-package raftnode
+package rafttransport
 
 import (
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -24,8 +23,8 @@ import (
 // follower sets NoRetryBackoff only for a real mismatch, so after any other rejection
 // backoffTransport resends the same request every rejectionRetryDelay.
 type backoffTransport struct {
-	peerTransport
-	replicatesTo func(to raft.ServerID, term uint64) bool // see Replica.replicatesTo
+	Transport
+	replicatesTo func(to raft.ServerID, term uint64) bool // see Config
 
 	mu            sync.Mutex
 	lastHeartbeat map[raft.ServerID]time.Time // time of each follower's last heartbeat response
@@ -53,13 +52,13 @@ func (t *backoffTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress
 }
 
 func (t *backoffTransport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
-	heartbeat := isHeartbeat(q)
+	heartbeat := IsHeartbeat(q)
 	q, err := guardOutgoing(q)
 	if err != nil {
 		return err
 	}
 	for tries := 1; ; tries++ {
-		err := t.peerTransport.AppendEntries(id, to, q, a)
+		err := t.Transport.AppendEntries(id, to, q, a)
 		switch {
 		case heartbeat && err == nil:
 			t.mu.Lock()
@@ -85,7 +84,7 @@ func (t *backoffTransport) appendWithRetries(id raft.ServerID, to raft.ServerAdd
 }
 
 func (t *backoffTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, q *raft.InstallSnapshotRequest, a *raft.InstallSnapshotResponse, data io.Reader) error {
-	err := t.peerTransport.InstallSnapshot(id, to, q, a, data)
+	err := t.Transport.InstallSnapshot(id, to, q, a, data)
 	if err != nil {
 		t.awaitHeartbeat(id, q.Term)
 	}
@@ -103,11 +102,4 @@ func (t *backoffTransport) awaitHeartbeat(id raft.ServerID, term uint64) {
 			return
 		}
 	}
-}
-
-// replicatesTo reports whether this replica is the leader in the given term and the given server is
-// a member.
-func (r *Replica) replicatesTo(to raft.ServerID, term uint64) bool {
-	isMember := slices.ContainsFunc(r.servers(), func(s raft.Server) bool { return s.ID == to })
-	return isMember && r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term
 }
