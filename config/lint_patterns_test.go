@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/quorate/quorate/internal/ruletext"
 )
 
 func TestWarningsAboutValuesThatCannotWorkAsMeant(t *testing.T) {
@@ -45,16 +43,4 @@ func TestErrorForAnUnencodedCheckPathShowsTheEncoding(t *testing.T) {
 	if got := checkText("check_path", "/prüfen?a=b c"); !strings.HasSuffix(got, "write /pr%C3%BCfen?a=b%20c") {
 		t.Errorf("got %q", got)
 	}
-}
-
-// A pattern that matches some text must not be reported as one that never does.
-func FuzzCanMatch(f *testing.F) {
-	for _, pattern := range []string{`^/a$`, `(?m)a$.^b`, `$`, `^.`, `^[^a]`, `(a|^)/`, `\b`, `(?-s)^.`} {
-		f.Add(pattern, "/a\nb")
-	}
-	f.Fuzz(func(t *testing.T, pattern, text string) {
-		if p, err := ruletext.CompilePattern(pattern); err == nil && p.MatchString(text) && !canMatch(pattern, strings.HasPrefix(text, "/")) {
-			t.Errorf("%q matches %q", pattern, text)
-		}
-	})
 }

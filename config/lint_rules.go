@@ -7,31 +7,28 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/config/internal/lint"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // The warnings in this file concern rules that are valid but probably do not do what was intended.
 
-var (
-	pattern = regexp.MustCompile(`\{[^/{}]*\}|\[[^/\[\]]*\]|\.\+|\$$`)
-	// rawTarget finds a percent-escape other than %2F, or the start of a query, in a path_regex.
-	rawTarget = regexp.MustCompile(`%(2[0-9A-Ea-e]|[3-9A-Fa-f][0-9A-Fa-f])|\\\?[\w(.]`)
-	variable  = regexp.MustCompile(`\$(\{?[a-z_]+\}?|[0-9])`)
-)
+var variable = regexp.MustCompile(`\$(\{?[a-z_]+\}?|[0-9])`)
+
+// warnIfAny is like warn, for the result of a check that may have found nothing.
+func (l *loader) warnIfAny(path, warning string) {
+	if warning != "" {
+		l.warn(path, warning)
+	}
+}
 
 // warnOfLiteralPatterns warns about text that other proxies treat as a pattern or a variable, but
 // that quorate takes literally.
 func (l *loader) warnOfLiteralPatterns(path string, r *Rule) {
-	if found := pattern.FindString(r.PathPrefix); found != "" {
-		l.warn(path+".path_prefix", found+" is matched literally; for a pattern, use path_regex")
-	}
-	if found := pattern.FindString(r.Path); found != "" {
-		l.warn(path+".path", found+" is matched literally; for a pattern, use path_regex")
-	}
-	if found := rawTarget.FindString(r.PathRegex); found != "" {
-		l.warn(path+".path_regex", found+" is unlikely to match, because the pattern sees the decoded path without the query; to test the query, use when")
-	}
+	l.warnIfAny(path+".path_prefix", lint.LiteralPath(r.PathPrefix))
+	l.warnIfAny(path+".path", lint.LiteralPath(r.Path))
+	l.warnIfAny(path+".path_regex", lint.EncodedTarget(r.PathRegex))
 	if found := variable.FindString(r.To); found != "" && !r.hasPatterns() {
 		l.warn(path+".to", found+" is sent to clients literally, because the rule has neither path_regex nor when; to redirect within the same host, specify only a path")
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/config/internal/lint"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -81,7 +82,7 @@ func (l *loader) compilePattern(path, text string, onPath bool) *ruletext.Patter
 		l.addError(path, err.Error(), "")
 		return nil
 	}
-	l.warnOfDeadPattern(path, text, onPath)
+	l.warnIfAny(path, lint.DeadPattern(text, onPath))
 	l.size.patterns = append(l.size.patterns, p)
 	l.size.instructions += p.Size
 	if l.size.instructions > maxTotalPatternSize {
@@ -100,7 +101,7 @@ func (l *loader) rejectEmptyText(path, text, advice string) {
 func (l *loader) checkCondition(path string, c *Condition) {
 	l.rejectEmptyText(path+".equals", c.Equals, "to match an empty value, use regex: '^$'")
 	l.rejectEmptyText(path+".regex", c.Regex, "to match an empty value, use '^$'")
-	l.warnOfTypographicQuotes(path+".equals", c.Equals)
+	l.warnIfAny(path+".equals", lint.TypographicQuotes(c.Equals))
 	switch {
 	case l.hasError(path):
 	case len(textfmt.NonEmpty(c.Header, c.Cookie, c.Query, c.Field)) != 1:
