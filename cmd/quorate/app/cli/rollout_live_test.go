@@ -12,6 +12,26 @@ import (
 	"github.com/quorate/quorate/test/testenv"
 )
 
+func TestReleaseAndWaitFailsForAWorkerThatIsNotLive(t *testing.T) {
+	idle, live := clitest.GroupMember(clitest.ShopWorker("idle")), clitest.GroupMember(clitest.ShopWorker("live"))
+	losing := []api.LosingVersion{{Context: "/shop", Reason: "the live version is green", Command: "quorate rollout set-live /shop --to blue"}}
+	replica := func(workers ...api.Worker) clitest.Stubs {
+		return clitest.Stubs{clitest.On(api.ReleaseWorker, "{}"), clitest.Listing(workers...),
+			clitest.On(api.GetWorkerReadiness, api.Readiness{Route: "idle", Losing: losing, Responds: new(true)}, api.Readiness{Ready: true})}
+	}
+	const idleResult = "idle is released, but ...\n/shop gets no new sessions there...\n"
+	const liveResult = "live released, and accepts ...\n"
+	const failure = "quorate: release: /shop gets no new sessions on idle, because the live version is green\n" +
+		"  ...`quorate rollout set-live /shop --to blue`\n  ... use --wait-for /shop\n"
+	runStubbed(t, []stubbedCommand{
+		{"release idle --wait", replica(idle), 1, idleResult + failure},
+		{"release idle live --wait", replica(idle, live), 1, idleResult + liveResult + failure},
+		{"release --domain blue --wait", replica(idle), 1, idleResult + failure},
+		{"release --domain blue --wait", replica(idle, live), 0, idleResult + liveResult},
+		{"release idle --wait-for /shop", replica(idle), 0, idleResult},
+	})
+}
+
 func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
 	w := clitest.ShopWorker("w1")
 	w.Contexts[0].NotLive = true
@@ -20,7 +40,7 @@ func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
 		return clitest.Stubs{clitest.On(api.ReleaseWorker, "{}"), clitest.Listing(w), clitest.On(api.GetWorkerReadiness, now)}
 	}
 	const released = "w1 is released...\n/shop gets no new sessions there...\n"
-	const release = "release w1 --wait --timeout 1ns"
+	const release = "release w1 --wait-for /shop --timeout 1ns"
 	runStubbed(t, []stubbedCommand{
 		{release, replica(new(true)), 0, released},
 		{release, replica(new(false)), 1, "...does not respond to a probe\n"},
@@ -79,7 +99,7 @@ func TestNoReleaseChangesTheLiveVersion(t *testing.T) {
 		v.stopOld()
 		runAgainst(v.Server, "release old --wait --timeout 1ms").want(t, 1, "not registered")
 		v.startOld("/shop")
-		runAgainst(v.Server, "release old --wait").want(t, 0, "none of its applications gets new sessions", "until a rollout includes it")
+		runAgainst(v.Server, "release old --wait").want(t, 1, "none of its applications gets new sessions", "until a rollout includes it")
 		runAgainst(v.Server, "release old --wait-for /api --timeout 1ms").want(t, 1, "has not registered /api")
 		runAgainst(v.Server, "workers").want(t, 0, "its version of /shop is not live", "no new sessions for old")
 		runAgainst(v.Server, "contexts").want(t, 0, "old: not the live version")

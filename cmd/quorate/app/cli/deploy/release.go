@@ -47,9 +47,9 @@ rolled back stays out of service; see quorate rollout set-live. --zone keeps the
 drains and holds that an operator has set without --zone.
 
 With --wait, the command returns when the worker accepts new sessions on every
-replica and has passed its health checks. After --timeout it exits with 1.
-A version that stays out of service only has to be registered, on a worker
-that responds to a probe.`,
+replica and has passed its health checks. It exits with 1 after --timeout, or if
+the worker gets no new sessions because its version is not live. For --wait-for,
+such a version only has to be registered, on a worker that responds to a probe.`,
 		Example: `  quorate release app-3 app-4 --wait-for /shop
   quorate release --domain blue --context /shop --dry-run
   quorate release --zone dc1 --wait
@@ -205,10 +205,11 @@ func (k losingVersions) notLiveOf(i *holdTarget) losingVersions {
 }
 
 // errorFor returns the error of a release that was meant to return the first version to service on a worker.
-func (k losingVersions) errorFor(worker string) error {
+func (k losingVersions) errorFor(worker string, moreHints ...string) error {
 	v := k[0]
+	hint := "Start a rollout to that worker, or make its version live at once with `" + v.Command + "`"
 	return textfmt.WithHint(fmt.Errorf("release: %s%s gets no new sessions on %s, because %s", v.Alias, v.Context, worker, v.Reason),
-		"Start a rollout to that worker, or make its version live at once with `"+v.Command+"`")
+		strings.Join(append([]string{hint}, moreHints...), "\n"))
 }
 
 // describe returns further lines with the applications that stay out of service.

@@ -29,8 +29,8 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 	}
 	var names []string
 	for _, w := range released {
-		if notLive := w.kept.notLiveOf(&r.holdTarget); len(notLive) > 0 {
-			return notLive.errorFor(w.name)
+		if versions := w.kept.notLiveOf(&r.holdTarget); len(versions) > 0 {
+			return versions.errorFor(w.name)
 		}
 		names = append(names, w.name)
 		wait.aliases[w.name] = r.awaited.Alias
@@ -38,8 +38,14 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 	began := time.Now()
 	maintenance := r.watchMaintenance(ctx)
 	mayHaveSites := r.awaited.Alias == "" // a host already requires its site
-	return wait.run(ctx, names, func(worker string, now *api.Readiness, raw []byte) error {
+	var notLive []error                   // one for each worker that gets no new sessions, because its version is not live
+	err = wait.run(ctx, names, func(worker string, now *api.Readiness, raw []byte) error {
 		r.Worker = worker
+		if !now.Ready && len(now.Losing) > 0 && r.waitFor == "" {
+			v := now.Losing[0]
+			hint := "To wait only until an idle worker is back, use --wait-for " + textfmt.Word(v.Alias+v.Context)
+			notLive = append(notLive, losingVersions(now.Losing).errorFor(worker, hint))
+		}
 		result := "released, and accepts new sessions after " + textfmt.Duration(time.Since(began))
 		if !now.Ready && r.waitFor != "" {
 			result = "is released, but " + r.waitFor + " gets no new sessions"
@@ -56,6 +62,12 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 		}
 		return r.g.PrintResult(raw, "%s %s.%s", r, result, losingVersions(now.Losing).describe())
 	})
+	// A zone or a domain can have the idle workers of one application beside those that serve.
+	isGroupServing := r.group.name() != "" && len(notLive) < len(names)
+	if err != nil || notLive == nil || isGroupServing {
+		return err
+	}
+	return notLive[0]
 }
 
 // warnIfOutsideSites warns if a worker serves no declared site, although the workers of one have an awaited path. It
