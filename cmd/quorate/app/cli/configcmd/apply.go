@@ -153,18 +153,20 @@ func printSettings(w io.Writer, did api.Settings) {
 // errNoReplica means that no replica runs at the file's admin address, and the user has named no other.
 var errNoReplica = errors.New("no replica is running")
 
-// previewApply performs a dry run of `config apply` against the replica that the file configures. That
-// replica has a second to show that it is running, and then as long as `config apply` would wait.
+// previewApply performs a dry run of `config apply` against the replica that the file configures, and sets
+// g.Client. That replica has a second to show that it is running, and then as long as `config apply` would wait.
 func previewApply(ctx context.Context, g *cmdutil.Globals, file string, conf *config.Config) (api.Settings, error) {
 	namedAddr := os.Getenv("QUORATE_ADDR")
 	g.Addr = cmp.Or(namedAddr, conf.Admin.Address)
 	g.TokenFile = os.Getenv("QUORATE_TOKEN_FILE")
-	replica, err := g.NewClient(&g.Streams)
+	var err error
+	g.Client, err = g.NewClient(&g.Streams)
 	if err != nil {
 		return api.Settings{}, err
 	}
-	replica.HTTP.Timeout = time.Second
-	_, _, err = replica.RoundTrip(ctx, api.CheckLive.Request(endpoint.None{}))
+	g.Client.HTTP.Timeout = time.Second
+	// The file can contain secrets, so a server that lacks this endpoint does not receive it.
+	_, err = g.Client.Do(ctx, api.CheckLive.Request(endpoint.None{}))
 	if namedAddr == "" && errors.Is(err, syscall.ECONNREFUSED) {
 		return api.Settings{}, errNoReplica
 	} else if err != nil {
@@ -178,7 +180,7 @@ func previewApply(ctx context.Context, g *cmdutil.Globals, file string, conf *co
 	if err != nil {
 		return api.Settings{}, err
 	}
-	_, did, err := settingsChange{api.SettingsRequest{DryRun: true}}.send(ctx, replica, shared.SharedText())
+	_, did, err := settingsChange{api.SettingsRequest{DryRun: true}}.send(ctx, g.Client, shared.SharedText())
 	shared.addPlaces(did.Doubts)
 	return *did, err
 }

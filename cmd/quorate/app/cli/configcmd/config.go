@@ -2,6 +2,7 @@
 package configcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
+	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/config"
@@ -58,28 +60,7 @@ runs at admin.address or QUORATE_ADDR, the shared settings are compared with it.
 			for _, note := range conf.Notes {
 				fmt.Fprintln(g.Stdout, "note: "+note)
 			}
-			would, err := previewApply(cmd.Context(), g, g.ConfigFile, conf)
-			if cmd.Context().Err() != nil {
-				return cmd.Context().Err()
-			}
-			if err != nil {
-				would.Doubts = describeOpenRules(conf)
-			}
-			if code := endpoint.CodeOf(err); code == endpoint.Refused || code == endpoint.InvalidRequest {
-				g.PrintWarning("the cluster would refuse this file: " + err.Error())
-			} else if err != nil && !errors.Is(err, errNoReplica) {
-				g.PrintWarning("not compared with the cluster: " + err.Error() + "; to compare, run `quorate config apply --dry-run` with a token that has the role view or admin")
-			}
-			for _, what := range would.Doubts {
-				g.PrintWarning(what)
-			}
-			g.WarnAboutImpact(would.Impact)
-			for _, d := range would.Changes {
-				from, to := textfmt.Differing(d.From, d.To)
-				fmt.Fprintf(textfmt.Unedited(g.Stdout), "%s: %s in this file, %s in the cluster; ", d.Key, to, from)
-				fmt.Fprintln(g.Stdout, "run `quorate config apply` to update the cluster")
-			}
-			return nil
+			return compareWithCluster(cmd.Context(), g, conf)
 		}),
 	}
 	g.AddConfigFlags(check)
@@ -129,6 +110,40 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 	show.MarkFlagsMutuallyExclusive("effective", "cluster")
 	c.AddCommand(check, show, configApplyCommand(g), configHistoryCommand(g), configRevertCommand(g))
 	return c
+}
+
+// compareWithCluster prints what applying the checked file would do, if a replica runs. The user may not have named
+// that replica, so each finding does.
+func compareWithCluster(ctx context.Context, g *cmdutil.Globals, conf *config.Config) error {
+	would, err := previewApply(ctx, g, g.ConfigFile, conf)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		if code := endpoint.CodeOf(err); code == endpoint.Refused || code == endpoint.InvalidRequest {
+			refusal, _ := errors.AsType[*endpoint.Error](err)
+			g.PrintWarning("the cluster at " + g.Client.Addr + " would refuse this file: " + refusal.Detail)
+		} else if !errors.Is(err, errNoReplica) {
+			g.PrintWarning("not compared with the cluster: " + err.Error() + "; to compare, run `quorate config apply --dry-run` with a token that has the role view or admin")
+		}
+		for _, what := range describeOpenRules(conf) {
+			g.PrintWarning(what)
+		}
+		return nil
+	}
+	cluster := "the cluster at " + g.Client.Addr
+	for _, what := range would.Doubts {
+		g.PrintWarning("in " + cluster + ": " + what)
+	}
+	for _, application := range would.Impact {
+		g.PrintWarning("in " + cluster + ": " + view.DescribeImpact(application))
+	}
+	for _, d := range would.Changes {
+		from, to := textfmt.Differing(d.From, d.To)
+		fmt.Fprintf(textfmt.Unedited(g.Stdout), "%s: %s in this file, %s in %s; ", d.Key, to, from, cluster)
+		fmt.Fprintln(g.Stdout, "run `quorate config apply` to update the cluster")
+	}
+	return nil
 }
 
 // describeOpenRules returns a warning for each access rule that would not protect in a cluster that is formed from conf.
