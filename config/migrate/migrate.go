@@ -44,6 +44,15 @@ const (
 	Needless  = result.Needless  // not needed in quorate
 )
 
+// Access is the effect of a directive's conversion on the clients and workers that are allowed. It is empty if there is none.
+type Access = result.Access
+
+// The values of Access.
+const (
+	Opened = result.Opened // quorate allows clients or workers that the old server denied
+	Closed = result.Closed // requests are denied until the manual step is done
+)
+
 // Files reads and lists configuration files by their file system paths, with the methods ReadFile
 // and Glob. If it also has a Readlink method, broken symbolic links are resolved within a copied
 // directory.
@@ -124,7 +133,8 @@ func convertHTTPD(b *result.Builder, t *source.Tree, given map[format][]source.F
 	if err != nil {
 		return err
 	}
-	return httpd.Convert(b, t, server)
+	httpd.Convert(b, t, server)
+	return nil
 }
 
 // readDirectiveTree reads httpd and mod_jk files into one tree of directives.

@@ -133,17 +133,16 @@ func TestSecretsAreHidden(t *testing.T) {
 
 func TestErrorsReportLocationAndCause(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"empty":         {"# nothing\n", "x.conf: contains no httpd directives. " + source.SupportedInputs},
-		"open":          {"Listen 1\n<VirtualHost *:80>\n", "x.conf: <VirtualHost> is not closed"},
-		"closed":        {"Listen 1\n</VirtualHost>\n", "x.conf:2: </VirtualHost> has no matching opening tag"},
-		"other":         {"<VirtualHost *:80>\n</Location>\n", "x.conf:2: </Location> has no matching opening tag"},
-		"no end":        {"<VirtualHost *:80\nListen 1\n", "x.conf:1: <VirtualHost: missing closing >"},
-		"forward proxy": {"Listen 1\nProxyRequests On\n", "x.conf:2: ProxyRequests On configures a forward proxy, which cannot be converted: quorate is only a reverse proxy"},
-		"itself":        {"Include x.conf\n", "x.conf: the Include directives form a loop or are nested too deeply"},
-		"no include":    {"Include\n", "x.conf:1: Include requires a file name"},
-		"xml":           {"<?xml version='1.0'?>\n<server>\n<a></b>", "x.conf:3: XML syntax error on line 3: element <a> closed by </b>"},
-		"other xml":     {"<?xml version='1.0'?>\n<project/>", "x.conf:2: <project>: not a WildFly configuration"},
-		"two elements":  {"<server/><server/>", "x.conf: must contain exactly one root element"},
+		"empty":        {"# nothing\n", "x.conf: contains no httpd directives. " + source.SupportedInputs},
+		"open":         {"Listen 1\n<VirtualHost *:80>\n", "x.conf: <VirtualHost> is not closed"},
+		"closed":       {"Listen 1\n</VirtualHost>\n", "x.conf:2: </VirtualHost> has no matching opening tag"},
+		"other":        {"<VirtualHost *:80>\n</Location>\n", "x.conf:2: </Location> has no matching opening tag"},
+		"no end":       {"<VirtualHost *:80\nListen 1\n", "x.conf:1: <VirtualHost: missing closing >"},
+		"itself":       {"Include x.conf\n", "x.conf: the Include directives form a loop or are nested too deeply"},
+		"no include":   {"Include\n", "x.conf:1: Include requires a file name"},
+		"xml":          {"<?xml version='1.0'?>\n<server>\n<a></b>", "x.conf:3: XML syntax error on line 3: element <a> closed by </b>"},
+		"other xml":    {"<?xml version='1.0'?>\n<project/>", "x.conf:2: <project>: not a WildFly configuration"},
+		"two elements": {"<server/><server/>", "x.conf: must contain exactly one root element"},
 	} {
 		dir := t.TempDir()
 		migratetest.WriteFile(t, dir+"/x.conf", []byte(c.text))

@@ -184,7 +184,7 @@ func (j *jkConverter) reportOptions(d *source.Directive) {
 		case source.OneOf(name, "ForwardURICompatUnparsed"):
 			j.b.Warn("%s: quorate merges // in a path into /. If the workers need //, set traffic.path.merge_slashes to false: %s", name, d.Where())
 		case source.OneOf(name, "RejectUnsafeURI"):
-			j.b.Note(d, result.Manual, "", result.RestrictionLost+"mod_jk rejected paths that contain % after URL decoding, but quorate forwards them")
+			j.b.NoteAccess(d, result.Opened, "", "mod_jk rejected paths that contain % after URL decoding, but quorate forwards them")
 			return
 		default:
 			j.b.Note(d, result.Manual, "", name+" is not converted: workers receive only the client's own address and certificate")

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
-	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
@@ -56,9 +55,9 @@ func handleRequire(w *walker, d *source.Directive, s scope) outcome {
 	case clients.users != nil:
 		return w.later(d, func() outcome { return w.requireUserOutcome(s) })
 	case problem != "" && not:
-		return manual(key, result.RestrictionClosed+problem+"; all clients are denied, including those that other directives in this section allow")
+		return closed(key, problem+"; all clients are denied, including those that other directives in this section allow")
 	case problem != "" && len(clients.from) == 0:
-		return manual(key, result.RestrictionClosed+problem+"; this directive allows no client until you replace it with allow_clients or forward authentication")
+		return closed(key, problem+"; this directive allows no client until you replace it with allow_clients or forward authentication")
 	case problem != "":
 		return manual(key, problem)
 	}
@@ -87,7 +86,7 @@ func (w *walker) requireUserOutcome(s scope) outcome {
 	case s.inManagerPage || s.host.isMCMPOnly() || s.inMCMPDirectory:
 		return manual(key, "this listener does not check the passwords of an AuthUserFile; until you replace it, this directive allows no client")
 	case !auth.isBasic():
-		return manual("shared.rules[].auth", result.RestrictionClosed+"only AuthType Basic with an AuthName and the absolute path of an AuthUserFile is converted: otherwise use forward authentication; until then, this directive allows no client")
+		return closed("shared.rules[].auth", "only AuthType Basic with an AuthName and the absolute path of an AuthUserFile is converted: otherwise "+loginAdvice+"; until then, this directive allows no client")
 	default:
 		return converted("shared.rules[].auth", "")
 	}
@@ -111,7 +110,7 @@ func handleAuthSetting(w *walker, d *source.Directive, s scope) outcome {
 	default:
 		auth.kind = value
 		if !source.OneOf(value, "none basic digest form") {
-			return manual("", result.RestrictionLost+"paths without a Require are unprotected, and clients can send the headers that the module removed or set: use forward authentication")
+			return opened("", "paths without a Require are unprotected, and clients can send the headers that the module removed or set: "+loginAdvice)
 		}
 	}
 	return needless("see Require")

@@ -54,7 +54,8 @@ func guardsOf(redirect rule, access []rule) (guards []rule) {
 	denied := rule{from: redirect.from, match: redirect.match, key: keyAction, act: &action{kind: "reject", status: "403"}}
 	for _, key := range []string{keyAuth, "client_certificate"} {
 		if slices.ContainsFunc(applicableRules(access, key, redirect.match), restricts) {
-			denied.problem = result.RestrictionClosed + "a redirect cannot require a password or a certificate: " +
+			denied.access = result.Closed
+			denied.problem = "a redirect cannot require a password or a certificate: " +
 				"to redirect all clients, use a RewriteRule in the virtual host and convert again"
 			return []rule{denied}
 		}
@@ -96,7 +97,8 @@ func reportDeniedRewrites(all []rule) {
 			after := applicableRules(relevant, key, target)
 			at := slices.IndexFunc(after, func(o rule) bool { return restricts(o) && !hidesScripts(o, all) && !isEnforced(o, before, r.match) })
 			if at >= 0 {
-				all[i].problem = result.RestrictionClosed + "unlike in httpd, the new path must also pass another rule (" + after[at].from +
+				all[i].access = result.Closed
+				all[i].problem = "unlike in httpd, the new path must also pass another rule (" + after[at].from +
 					"): use replace_prefix, which is not checked again, or exempt the new path from that rule"
 				break
 			}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
@@ -35,12 +34,12 @@ func (w *walker) convertBalancerName(d *source.Directive) outcome {
 	case len(names) == 1:
 		s.defaultBalancer = names[0]
 		w.conv.Set(d, keyDefaultBalancer, names[0])
-		return outcome{result.Copied, keyDefaultBalancer, ""}
+		return copied(keyDefaultBalancer, "")
 	}
 	s.defaultBalancer = undecidedBalancer
 	w.conv.Set(d, keyDefaultBalancer, undecidedBalancer)
 	s.main.deny(d.Where(), registeredIn(undecidedBalancer))
-	return manual(keyDefaultBalancer, result.RestrictionClosed+"the MCMP ports have different default balancers, but quorate has one, so workers that name none receive no requests. "+
+	return closed(keyDefaultBalancer, "the MCMP ports have different default balancers, but quorate has one, so workers that name none receive no requests. "+
 		`Give each worker balancer="`+strings.Join(names, `" or balancer="`)+`"`)
 }
 

@@ -190,6 +190,8 @@ func directiveHandlers() map[string]handler {
 			}
 			return result.Size(int64(n)), note, ok
 		}),
+		"proxyrequests": notNeededWith("Off", "quorate is not a forward proxy, and ProxyPass does not need this directive: "+
+			"delete it, unless clients use httpd to reach other servers"),
 		"proxysourceaddress": unsupported("the operating system chooses the source address"),
 		"proxyaddheaders":    flagHandler(result.Converted, "upstream.forwarded.x_forwarded", "true", "false"),
 		"proxyvia":           handleProxyVia,
@@ -217,9 +219,14 @@ func directiveHandlers() map[string]handler {
 		"sslcarevocationcheck": handleSSLCARevocationCheck,
 		"ssloptions": notNeededWith("StdEnvVars +StdEnvVars -StdEnvVars ExportCertData +ExportCertData -ExportCertData StrictRequire +StrictRequire "+
 			"OptRenegotiate +OptRenegotiate -OptRenegotiate -FakeBasicAuth", "workers receive no credentials derived from the client certificate"),
-		"sslstrictsnivhostcheck": notNeededWith("Off", result.RestrictionLost+"clients without SNI receive the first certificate and are routed by their Host header"),
-		"sslsessiontickets":      handleSSLSessionTickets,
-		"sslfips":                notNeededWith("Off", "start quorate with GODEBUG=fips140=on"),
+		"sslstrictsnivhostcheck": func(_ *walker, d *source.Directive, _ scope) outcome {
+			if strings.EqualFold(d.Arg(0), "Off") {
+				return needless("")
+			}
+			return opened("", "clients without SNI receive the first certificate and are routed by their Host header")
+		},
+		"sslsessiontickets": handleSSLSessionTickets,
+		"sslfips":           notNeededWith("Off", "start quorate with GODEBUG=fips140=on"),
 		"sslproxyverify": func(w *walker, d *source.Directive, s scope) outcome {
 			verify := "none"
 			if source.OneOf(d.Arg(0), "require optional") {

@@ -25,9 +25,7 @@ func TestDirectivesAreDocumented(t *testing.T) {
 	for name := range directiveHandlers() {
 		b := result.New("")
 		body := []*source.Directive{{File: "x", Line: 1, Name: "Listen", Args: []string{"80"}}, {File: "x", Line: 2, Name: name, Args: []string{"On"}}}
-		if err := Convert(b, source.NewTree(fstest.MapFS{}, ""), &source.Directive{Section: true, Body: body}); err != nil { // "ProxyRequests On" aborts the conversion
-			continue
-		}
+		Convert(b, source.NewTree(fstest.MapFS{}, ""), &source.Directive{Section: true, Body: body})
 		r, err := b.Result()
 		if err != nil {
 			t.Fatal(err)

@@ -155,7 +155,9 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 	case d.Is("RewriteRule") && d.Arg(1) != "-" && !s.section.rewriteEngineOn:
 		why = "not converted unless RewriteEngine On precedes it in this section"
 	case source.OneOf(d.Name, "AllowOverride AllowOverrideList") && !strings.EqualFold(d.Arg(0), "None"):
-		why = result.RestrictionLost + ".htaccess files are not read: move their directives into this section, set AllowOverride None and convert again"
+		w.discardConditions()
+		w.conv.NoteAccess(d, result.Opened, "", ".htaccess files are not read: move their directives into this section, set AllowOverride None and convert again")
+		return
 	case d.Section && s.directory.names != nil && strings.HasPrefix(strings.ToLower(d.Name), "files"):
 		why = "httpd ignores a <Files> section inside another"
 	case d.Is("SetHandler") && !strings.EqualFold(d.Arg(0), "None") && !forwardingHandler(d.Arg(0)):
@@ -177,7 +179,7 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 		why = "not converted inside a file system section: move it into the virtual host, using the URL path, and convert again"
 	}
 	if why == "" {
-		_ = w.convertAll([]*source.Directive{d}, s) // fails only for ProxyRequests, which httpd does not accept here
+		w.convertAll([]*source.Directive{d}, s)
 		return
 	}
 	w.discardConditions()
@@ -205,7 +207,7 @@ func (w *walker) reportUnusedDirectory(d *source.Directive, s scope, anywhere bo
 		isSelective := !in.Section && limitsAccess(in) && !deniesEverybody(in)
 		if isSelective && slices.ContainsFunc(w.server.handlerProxies, sharesHost) {
 			w.recordScope(in, scope{context: "L", host: s.host, section: &section{where: w.server.handled}})
-			return manual("", result.RestrictionLost+"httpd also enforces this <"+d.Name+"> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again")
+			return opened("", "httpd also enforces this <"+d.Name+"> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again")
 		}
 		if in.Is("SetHandler") && forwardingHandler(in.Arg(0)) {
 			return manual("", "not forwarded: replace this section with JkMount or ProxyPassMatch and convert again")

@@ -35,7 +35,7 @@ func lostEffect(assignments []string) (effect string) {
 	for _, a := range assignments {
 		switch name := variableName(a); {
 		case excludesFromProxy(a):
-			return result.RestrictionLost + name + " prevented these requests from reaching the workers: add a rule with action: reject"
+			return name + " prevented these requests from reaching the workers: add a rule with action: reject"
 		case reservedVariable.MatchString(name) && !tuningVariable.MatchString(name):
 			effect = name + " changed how httpd forwarded requests, and quorate has no such variable"
 		}
@@ -208,10 +208,10 @@ func handleSetEnv(w *walker, d *source.Directive, s scope) outcome {
 				s.host.exemptions = append(s.host.exemptions, ruleWith(d.Where(), m, "compress", "false"))
 			}
 		case lostEffect([]string{a}) != "":
-			return manual("", lostEffect([]string{a}))
+			return omitted("", lostEffect([]string{a}), excludesFromProxy(a))
 		}
 	}
-	return outcome{kind, map[result.Kind]string{result.Converted: "shared.rules"}[kind], note}
+	return outcome{kind: kind, path: map[result.Kind]string{result.Converted: "shared.rules"}[kind], note: note}
 }
 
 // attributeRule returns a rule that sends a request attribute to AJP workers.

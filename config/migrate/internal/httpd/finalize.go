@@ -34,7 +34,7 @@ func (c *converter) finalize(s *server) {
 	case len(s.ports) > 0 && !s.main.proxyProtocol && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.proxyProtocol }):
 		const advice = "if quorate runs behind a load balancer or proxy, list its networks in traffic.trusted_proxies; otherwise workers see its address and scheme instead of the client's"
 		if d := s.frontEnd; d != nil {
-			c.Warn("%s suggests a front-end load balancer; %s", d.Where(), advice)
+			c.WarnOfAccess("%s suggests a front-end load balancer; %s", d.Where(), advice)
 		} else {
 			c.Hint(advice)
 		}
@@ -61,7 +61,7 @@ func (c *converter) writeManagerAccess(s *server) {
 		}
 	}
 	if len(admins) > 0 {
-		c.Warn("the manager page is now served on admin.address (127.0.0.1:7302); its allowed networks (%s) can reach it only after you change that address", strings.Join(admins.Strings(), ", "))
+		c.WarnOfAccess("the manager page is now served on admin.address (127.0.0.1:7302); its allowed networks (%s) can reach it only after you change that address", strings.Join(admins.Strings(), ", "))
 		c.Doc.List("admin.allowed_cidrs", admins.Strings(), at)
 	}
 }
@@ -80,9 +80,9 @@ func (c *converter) writeUpstreamTLS(s *server) {
 	switch values := s.values[keyVerify]; {
 	case len(values) > 0 && !slices.Contains(values, "none"):
 	case len(values) > 1:
-		c.Warn("certificates of some https workers are NOT verified, as in httpd: see upstream.tls.verify and worker_tls in shared.applications")
+		c.WarnOfAccess("certificates of some https workers are NOT verified, as in httpd: see upstream.tls.verify and worker_tls in shared.applications")
 	case static:
-		c.Warn(unverified)
+		c.WarnOfAccess(unverified)
 	default:
 		c.Hint(unverified)
 	}

@@ -48,14 +48,25 @@ type handler func(w *walker, d *source.Directive, s scope) outcome
 type outcome struct {
 	kind       result.Kind
 	path, note string
+	access     result.Access // only for a manual step
 }
 
 // reportedElsewhere is the outcome of a handler that adds the report entry itself or leaves it to a later step.
 var reportedElsewhere outcome
 
-func converted(path, note string) outcome { return outcome{result.Converted, path, note} }
-func manual(path, note string) outcome    { return outcome{result.Manual, path, note} }
-func needless(note string) outcome        { return outcome{result.Needless, "", note} }
+func copied(path, note string) outcome { return outcome{kind: result.Copied, path: path, note: note} }
+func converted(path, note string) outcome {
+	return outcome{kind: result.Converted, path: path, note: note}
+}
+func needless(note string) outcome     { return outcome{kind: result.Needless, note: note} }
+func manual(path, note string) outcome { return outcome{result.Manual, path, note, result.Unchanged} }
+func opened(path, note string) outcome { return outcome{result.Manual, path, note, result.Opened} }
+func closed(path, note string) outcome { return outcome{result.Manual, path, note, result.Closed} }
+
+// omitted is the outcome of a directive that is not converted, which opens access if the directive denies requests.
+func omitted(path, note string, denies bool) outcome {
+	return outcome{result.Manual, path, note, result.OpenedIf(denies)}
+}
 
 func (w *walker) recordScope(d *source.Directive, s scope) {
 	w.scopes[d.Where()] = append(w.scopes[d.Where()], s)
@@ -72,16 +83,15 @@ func (c *converter) report(d *source.Directive, o outcome) {
 	if step := c.conflicts[d]; step != "" && o.kind != result.Manual {
 		o = manual(o.path, step)
 	}
-	if o != reportedElsewhere {
+	if o.access != result.Unchanged {
+		c.NoteAccess(d, o.access, o.path, o.note)
+	} else if o != reportedElsewhere {
 		c.Note(d, o.kind, o.path, o.note)
 	}
 }
 
-func (w *walker) convertAll(body []*source.Directive, s scope) error {
+func (w *walker) convertAll(body []*source.Directive, s scope) {
 	for _, d := range body {
-		if d.Is("ProxyRequests") && isOn(d.Arg(0)) {
-			return d.Errorf("ProxyRequests On configures a forward proxy, which cannot be converted: quorate is only a reverse proxy")
-		}
 		if !d.Is("VirtualHost") && (d.From == nil || !s.inLocation) {
 			w.recordScope(d, s)
 		}
@@ -92,21 +102,18 @@ func (w *walker) convertAll(body []*source.Directive, s scope) error {
 			continue
 		}
 		if d.Section {
-			if err := w.convertSection(d, s); err != nil {
-				return err
-			}
+			w.convertSection(d, s)
 			continue
 		}
 		if w.server.frontEnd == nil && impliesFrontEnd(d, s.host) {
 			w.server.frontEnd = d
 		}
-		h, known := w.handlers[strings.ToLower(d.Name)]
-		if !known {
-			h = unsupported(unknownReason(d))
+		if h, known := w.handlers[strings.ToLower(d.Name)]; known {
+			w.conv.report(d, h(w, d, s))
+		} else {
+			w.conv.report(d, unknownOutcome(d))
 		}
-		w.conv.report(d, h(w, d, s))
 	}
-	return nil
 }
 
 // setScoped records a value for the requests of a scope. writeScopedSettings compares and writes
@@ -180,7 +187,7 @@ func valueHandler(kind result.Kind, path string, to func(d *source.Directive) (v
 		if !ok {
 			return manual(path, note)
 		}
-		return outcome{kind, path, strings.Join(textfmt.NonEmpty(note, w.setGlobal(d, s, path, v)), "; ")}
+		return outcome{kind: kind, path: path, note: strings.Join(textfmt.NonEmpty(note, w.setGlobal(d, s, path, v)), "; ")}
 	}
 }
 
@@ -259,26 +266,33 @@ func byHostRole(h, workers handler) handler {
 // accessModule matches the directives of modules that authenticate clients or filter requests.
 var accessModule = regexp.MustCompile(`(?i)^(auth|anonymous|sec[a-z]|mellon|shib|oidc|oauth|cas[a-z]|krb|gss|webauth|cosign|tktauth|dos[a-z]|qs_|sslocsp|perl(access|auth)|lua(hook(access|auth|check)|authz)|wsgi(access|auth))`)
 
-// unknownReason returns the report note for a directive that has no handler. Such a directive is
+// loginAdvice names the replacements for a login that httpd performs.
+const loginAdvice = "use forward authentication with a service such as oauth2-proxy, and Keycloak as its broker for SAML, Kerberos or LDAP"
+
+// unknownOutcome returns the report entry of a directive that has no handler. Such a directive is
 // always a manual step.
-func unknownReason(d *source.Directive) string {
-	if accessModule.MatchString(d.Name) {
-		return result.RestrictionLost + "requests are forwarded unless a Require denies them: replace this module with forward authentication or a rule"
+func unknownOutcome(d *source.Directive) outcome {
+	name := strings.ToLower(d.Name)
+	switch {
+	case accessModule.MatchString(name):
+		return opened("", "requests are forwarded unless a Require denies them: replace this module with a rule, or for a login, "+loginAdvice)
+	case strings.HasPrefix(name, "jk"):
+		return opened("", "mod_jk's directives are converted only in a virtual host or <Location>")
 	}
 	for _, family := range [][2]string{
-		{"jk", result.RestrictionLost + "mod_jk's directives are converted only in a virtual host or <Location>"},
 		{"rewrite", "quorate has no rewrite maps"},
 		{"cache", "quorate does not cache responses"},
-		{"expires", "set the header with response_headers in a rule"},
+		{"expires", "let the application set its cache lifetimes, as with Tomcat's ExpiresFilter, because a rule would also put them on its errors: " +
+			"set Cache-Control with response_headers only in a rule with action: files"},
 		{"substitute", "quorate does not modify request or response bodies"},
 		{"ssl", "quorate has no such TLS setting"},
 		{"md", "shared.acme has no such setting"},
 	} {
-		if strings.HasPrefix(strings.ToLower(d.Name), family[0]) {
-			return family[1]
+		if strings.HasPrefix(name, family[0]) {
+			return manual("", family[1])
 		}
 	}
-	return "quorate migrate does not recognize this directive"
+	return manual("", "quorate migrate does not recognize this directive")
 }
 
 func isIP(s string) bool { _, err := netip.ParseAddr(s); return err == nil }

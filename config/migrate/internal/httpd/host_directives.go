@@ -125,7 +125,7 @@ func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) outcome {
 			w.setGlobal(d, s, "traffic.timeouts.body", result.Seconds(t))
 		}
 	}
-	return outcome{kind, "traffic.timeouts, traffic.body_min_rate", note}
+	return outcome{kind: kind, path: "traffic.timeouts, traffic.body_min_rate", note: note}
 }
 
 // mod_remoteip
@@ -233,7 +233,7 @@ func handleProxyPreserveHost(w *walker, d *source.Directive, s scope) outcome {
 		return invalid("On or Off")
 	}
 	s.section.preserveHost = d.Arg(0)
-	return outcome{result.Copied, "upstream.http.preserve_host", ""}
+	return copied("upstream.http.preserve_host", "")
 }
 
 var slashPolicies = map[string]string{"on": "decode", "off": "reject", "nodecode": "keep"}

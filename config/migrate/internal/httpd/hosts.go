@@ -313,7 +313,7 @@ func (c *converter) reportNamedAddresses(all []*listener) {
 		}
 		for _, h := range hosts {
 			if h.boundByName() {
-				c.Note(h.d, result.Manual, "traffic.listeners", result.RestrictionLost+"this virtual host is now served on every address: replace the hostname with its IP address, or with *, and convert again")
+				c.NoteAccess(h.d, result.Opened, "traffic.listeners", "this virtual host is now served on every address: replace the hostname with its IP address, or with *, and convert again")
 			}
 		}
 	}

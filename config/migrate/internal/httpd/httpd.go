@@ -37,7 +37,7 @@ type converter struct {
 }
 
 // Convert converts the directives in tree and adds the settings and report entries to b.
-func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) error {
+func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) {
 	c := &converter{Builder: b, files: files, conflicts: map[*source.Directive]string{}}
 	s := &server{main: newHost(nil, &section{where: []match{everything}}), hostOf: map[*source.Directive]*host{},
 		logFormats: map[string]string{}, setters: map[string][]setter{}, globals: map[string]*source.Directive{}, values: map[string][]string{},
@@ -62,9 +62,7 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 		}
 	}
 	w := &walker{conv: c, server: s, handlers: directiveHandlers(), scopes: map[string][]scope{}}
-	if err := w.convertAll(tree.Body, scope{context: "S", host: s.main, section: s.main.top}); err != nil {
-		return err
-	}
+	w.convertAll(tree.Body, scope{context: "S", host: s.main, section: s.main.top})
 	w.discardConditions()
 	if len(tree.Body) > 0 {
 		c.assumeListens(s, tree.Body[0])
@@ -91,7 +89,6 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 	c.writeRules(s)
 	c.writeAccessLog(s)
 	c.finalize(s)
-	return nil
 }
 
 // runDeferred runs the deferred steps, including those that they add.

@@ -15,7 +15,7 @@ import (
 
 const (
 	keyRegistration  = "mcmp.allowed_cidrs"
-	unrestrictedPort = result.RestrictionLost + "this directive no longer restricts the MCMP port: list the networks of the workers in " + keyRegistration
+	unrestrictedPort = "this directive no longer restricts the MCMP port: list the networks of the workers in " + keyRegistration
 )
 
 // mcmpMethods are the methods of MCMP messages.
@@ -30,7 +30,7 @@ type mcmpHost struct {
 // convertMCMPDirectory converts the access directives of a <Directory> or <Files> section that can
 // apply to MCMP. Older versions of mod_cluster map messages to the file system, and their manual
 // restricts them with <Directory />. It returns false if the section affects only local files.
-func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error) {
+func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) bool {
 	root := d.Is("Directory") && source.OneOf(d.Arg(0), "/ /* *")
 	access, others := partitionDirectives(d.Body, isAccessDirective)
 	selective := slices.ContainsFunc(access, func(in *source.Directive) bool { return limitsAccess(in) && !deniesEverybody(in) })
@@ -40,7 +40,7 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 	mayApplyToMCMP := s.host.mcmp || s.host == w.server.main
 	restrictsRegistration := root && selective && mayApplyToMCMP
 	if !s.host.isMCMPOnly() && !restrictsRegistration {
-		return false, nil
+		return false
 	}
 	rest := *d
 	if s.host.isMCMPOnly() { // elsewhere, the section also restricts the files
@@ -54,7 +54,8 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 	s.inLocation = true
 	s.inMCMPDirectory = true
 	s.host.directories = append(s.host.directories, s.section)
-	return true, w.convertAll(access, s)
+	w.convertAll(access, s)
+	return true
 }
 
 // registrationSections returns the sections that restrict MCMP on a host, in the order in which httpd merges them.
@@ -129,7 +130,7 @@ func (c *converter) writeRegistrationAccess(s *server) {
 		c.Doc.List(keyRegistration, union.Strings(), "httpd allowed any address: list the networks of the workers")
 	}
 	if union.IsAll() {
-		c.Warn("workers can register from any address and receive your traffic: list their networks in mcmp.allowed_cidrs")
+		c.WarnOfAccess("workers can register from any address and receive your traffic: list their networks in mcmp.allowed_cidrs")
 	}
 	for i, r := range registrars {
 		reachable := union
@@ -138,9 +139,9 @@ func (c *converter) writeRegistrationAccess(s *server) {
 		}
 		switch {
 		case len(reachable.Subtract(each[i])) > 0:
-			c.Note(r.mcmpDirective, result.Manual, keyRegistration, result.RestrictionLost+"one allowlist applies to all MCMP listeners, so this listener also accepts the networks of the other listeners")
+			c.NoteAccess(r.mcmpDirective, result.Opened, keyRegistration, "one allowlist applies to all MCMP listeners, so this listener also accepts the networks of the other listeners")
 		case union.IsAll() && r.boundByName() && !isLoopback(r.address):
-			c.Note(r.mcmpDirective, result.Manual, keyRegistration, result.RestrictionLost+"httpd received MCMP only on the address that this hostname resolves to: list the networks of the workers")
+			c.NoteAccess(r.mcmpDirective, result.Opened, keyRegistration, "httpd received MCMP only on the address that this hostname resolves to: list the networks of the workers")
 		}
 		if r.isMCMPOnly() {
 			c.reportLostRestrictions(r.d.Body, union.IsAll())
@@ -148,7 +149,7 @@ func (c *converter) writeRegistrationAccess(s *server) {
 		for _, refusal := range s.rewritesOf(r.host) {
 			_, applies := refusal.intersect(match{path: "/", methods: mcmpMethods})
 			if applies && refusal.act.kind == "reject" {
-				c.MarkManual(refusal.from, unrestrictedPort)
+				c.MarkAccess(refusal.from, result.Opened, unrestrictedPort)
 			}
 		}
 	}
@@ -163,13 +164,13 @@ func (c *converter) reportLostRestrictions(body []*source.Directive, unrestricte
 		case d.Section:
 			for _, in := range d.Body {
 				if in.Is("SSLVerifyClient") && limitsAccess(in) {
-					c.Note(in, result.Manual, "mcmp.listeners[].tls.client_auth", result.RestrictionLost+"workers can register without a client certificate: set client_auth to require")
+					c.NoteAccess(in, result.Opened, "mcmp.listeners[].tls.client_auth", "workers can register without a client certificate: set client_auth to require")
 				}
 			}
 			c.reportLostRestrictions(d.Body, unrestricted)
 		case !limitsAccess(d) || restrictsByTLS(d):
 		case unrestricted && isAccessDirective(d):
-			c.Note(d, result.Manual, keyRegistration, unrestrictedPort)
+			c.NoteAccess(d, result.Opened, keyRegistration, unrestrictedPort)
 		}
 	}
 }

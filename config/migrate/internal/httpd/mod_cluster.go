@@ -80,7 +80,7 @@ func handleLBStatusRecalTime(w *walker, d *source.Directive, s scope) outcome {
 	t = max(t, time.Second)
 	w.server.clusterSettings.set(d, "upstream.health.interval", result.Seconds(t))
 	note := w.setGlobal(d, s, "upstream.health.remove_after", result.Seconds(60*t))
-	return outcome{result.Copied, "upstream.health.interval, .remove_after", note}
+	return copied("upstream.health.interval, .remove_after", note)
 }
 
 func parseErrorStatus(d *source.Directive) (string, string, bool) {

@@ -72,7 +72,8 @@ func handleRewriteRule(w *walker, d *source.Directive, s scope) outcome {
 	return w.later(d, func() outcome {
 		o := w.convertRewrite(d, s, conditions)
 		if lost := lostFlags(d); lost != "" && w.server.usesRewriteRules(s.host) {
-			o = manual(o.path, strings.TrimSuffix(lost+"; "+o.note, "; "))
+			access := result.OpenedIf(slices.ContainsFunc(assignmentsOf(d), excludesFromProxy))
+			o = outcome{result.Manual, o.path, strings.TrimSuffix(lost+"; "+o.note, "; "), access.With(o.access)}
 		}
 		note := ""
 		if o.kind != result.Needless {
@@ -184,7 +185,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 		conditions[n].captures = !conditions[n].not && !slices.ContainsFunc(conditions, func(c condition) bool { return c.or })
 	}
 	p, areas, problem := matchRulePattern(d.Arg(0), f.noCase)
-	matched, excluded, why := w.server.matchConditions(s.host, conditions)
+	matched, excluded, unmatched, why := w.server.matchConditions(s.host, conditions)
 	switch {
 	case f.unsupported != "":
 		why = "the flag " + f.unsupported + " is not supported: rules cannot be chained, skipped or repeated"
@@ -196,11 +197,12 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	// unconverted denies the requests of the rule, unless it only redirects everyone or shows a maintenance page.
 	unconverted := func(why string) outcome {
 		redirectsEveryone := strings.HasPrefix(f.status, "3") && f.unsupported == "" && !divertsSomeClients(d, conditions)
-		if redirectsEveryone || strings.Contains(why, fixedFile) {
+		showsMaintenancePage := unmatched.variable == fixedFile && f.unsupported == "" && problem == ""
+		if redirectsEveryone || showsMaintenancePage {
 			return manual(key, why)
 		}
 		s.host.deny(d.Where(), areas...)
-		return manual(key, closedNote(why))
+		return closed(key, closedNote(why))
 	}
 	if why != "" {
 		return unconverted(why)
@@ -228,7 +230,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 		return needless("no request can match this rule")
 	case !f.last && strings.HasPrefix(f.status, "3") && slices.ContainsFunc(following, func(o *source.Directive) bool { return !strings.HasPrefix(literalPrefix(o.Arg(0)), "/") }):
 		s.host.deny(d.Where(), areas...)
-		return manual(key, closedNote("without the flag L, later RewriteRules also process the target of this redirect: add the flag and convert again"))
+		return closed(key, closedNote("without the flag L, later RewriteRules also process the target of this redirect: add the flag and convert again"))
 	case strings.Contains(to, "$host") && !isSubset(w.server.portsOf(s.host), []string{"80", "443"}):
 		w.conv.Warn("$host in a redirect target has no port, unlike %%{HTTP_HOST}: %s", d.Where())
 	}

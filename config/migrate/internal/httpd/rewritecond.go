@@ -41,21 +41,22 @@ const maxConditionMatches = 100
 const cannotMatch = "rules cannot match on "
 
 // matchConditions returns the requests that satisfy all conditions: those in list, except for those
-// from the excluded clients. If rules cannot express the conditions, the last result is the reason.
-func (s *server) matchConditions(h *host, all []condition) (list, excluded []match, why string) {
+// from the excluded clients. If rules cannot express the conditions, why is the reason, and unmatched the
+// condition at fault, if it is a single one.
+func (s *server) matchConditions(h *host, all []condition) (list, excluded []match, unmatched condition, why string) {
 	list = []match{everything}
 	var either []match
 	for i, c := range all {
 		some, why := s.matchCondition(h, &c)
 		if why != "" {
-			return nil, nil, why
+			return nil, nil, c, why
 		}
 		last := !c.or || i == len(all)-1
 		if c.not {
 			rest, ok := negate(some...)
 			isAlternative := !last || (i > 0 && all[i-1].or)
 			if !ok && isAlternative {
-				return nil, nil, cannotMatch + "a negated client address in combination with OR"
+				return nil, nil, c, cannotMatch + "a negated client address in combination with OR"
 			} else if !ok {
 				excluded, rest = append(excluded, some...), []match{everything}
 			}
@@ -66,10 +67,10 @@ func (s *server) matchConditions(h *host, all []condition) (list, excluded []mat
 			list, either = intersectAll(list, either), nil
 		}
 		if len(list) > maxConditionMatches {
-			return nil, nil, "the conditions would require too many rules"
+			return nil, nil, condition{}, "the conditions would require too many rules"
 		}
 	}
-	return list, excluded, ""
+	return list, excluded, condition{}, ""
 }
 
 // regex returns a regular expression for the value or pattern of the condition.
@@ -293,7 +294,7 @@ func readConditions(text string) (all []condition, ok bool) {
 // matchExpression returns the requests for which an expression is true.
 func (s *server) matchExpression(h *host, text string) (list []match, ok bool) {
 	all, ok := readConditions(text)
-	list, excluded, why := s.matchConditions(h, all)
+	list, excluded, _, why := s.matchConditions(h, all)
 	return list, ok && why == "" && excluded == nil
 }
 

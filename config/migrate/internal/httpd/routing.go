@@ -38,7 +38,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 			p, caveat, ok = readActionPattern(args[0], args[1] == "!")
 		}
 		if !ok {
-			return manual(key, caveat)
+			return omitted(key, caveat, args[1] == "!")
 		}
 		where, args = p.matches(), args[1:]
 	}
@@ -48,7 +48,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	list := &s.host.proxies
 	switch {
 	case s.section.misreadByProxyPass && d.Is("ProxyPass") && d.From == nil, s.inLocation && isRegex && p.re == nil:
-		return manual(key, result.RestrictionLost+"httpd reads this section's path differently for this directive: move it out of the section and convert again")
+		return opened(key, "httpd reads this section's path differently for this directive: move it out of the section and convert again")
 	case s.inLocation: // replaces an earlier ProxyPass in this section
 		list = &s.section.actions
 		*list = slices.DeleteFunc(*list, func(r rule) bool { return d.From == nil && (r.act.kind == "decline" || r.act.target != nil) })
@@ -173,7 +173,7 @@ func readActionPattern(text string, denies bool) (p pattern, note string, ok boo
 		return p, note, note == ""
 	}
 	if p.covers(&everything) {
-		return p, result.RestrictionLost + note, false
+		return p, note, false
 	}
 	return p, "the restriction now applies to more paths: " + note, true
 }
@@ -257,7 +257,7 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 			p, caveat, ok = readActionPattern(args[0], status >= "400")
 		}
 		if !ok {
-			return w.reportUnconvertedRedirect(d, s, caveat)
+			return w.reportUnconvertedRedirect(d, s, omitted(key, caveat, status >= "400"))
 		}
 		where = p.matches()
 		args = args[1:]
@@ -299,7 +299,7 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 		}
 	}
 	if caveat != "" {
-		return w.reportUnconvertedRedirect(d, s, caveat)
+		return w.reportUnconvertedRedirect(d, s, omitted(key, caveat, status >= "400"))
 	}
 	return converted(key, "")
 }
@@ -347,11 +347,11 @@ func (r *rule) enableTemplate(to string) {
 
 // reportUnconvertedRedirect reports a RedirectMatch that rules cannot express. The directive is
 // reported as not needed if a ProxyPass takes precedence for all paths, which is the usual case.
-func (w *walker) reportUnconvertedRedirect(d *source.Directive, s scope, why string) outcome {
+func (w *walker) reportUnconvertedRedirect(d *source.Directive, s scope, step outcome) outcome {
 	return w.later(d, func() outcome {
 		proxies := w.server.proxiesOf(s.host)
 		if at := slices.IndexFunc(proxies, func(r rule) bool { return r.act.kind == "decline" || r.covers(&everything) }); s.inLocation || at < 0 || proxies[at].act.kind == "decline" {
-			return manual("shared.rules", why)
+			return step
 		}
 		return needless("a ProxyPass takes precedence for these paths")
 	})
@@ -394,7 +394,7 @@ func handleSetHandler(w *walker, d *source.Directive, s scope) outcome {
 	case strings.EqualFold(d.Arg(0), "none"):
 		return w.later(d, func() outcome {
 			if slices.ContainsFunc(w.server.handled, func(m match) bool { return slices.ContainsFunc(s.section.where, m.overlaps) }) {
-				return manual("shared.rules", result.RestrictionLost+"an exception to another SetHandler is not converted")
+				return opened("shared.rules", "an exception to another SetHandler is not converted")
 			}
 			return needless("")
 		})

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
+	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
@@ -13,12 +14,13 @@ import (
 type rule struct {
 	from string // FILE:LINE of the source directive
 	match
-	key     string      // the setting, such as "action" or "response_headers Server"; the first matching rule with this key wins
-	act     *action     // set if key is "action"
-	via     *target     // the destination of a route, after resolveTargets
-	values  []ruleValue // set for all other keys
-	except  []match     // requests that the rule does not apply to
-	problem string      // if not empty, the source directive is reported as a manual step with this note
+	key     string        // the setting, such as "action" or "response_headers Server"; the first matching rule with this key wins
+	act     *action       // set if key is "action"
+	via     *target       // the destination of a route, after resolveTargets
+	values  []ruleValue   // set for all other keys
+	except  []match       // requests that the rule does not apply to
+	problem string        // if not empty, the source directive is reported as a manual step with this note
+	access  result.Access // the effect of the problem
 
 	allowed       ipset.Set // the networks of an allow_clients rule that restricts access
 	guarded       bool      // httpd reaches this action only if its access control allows the request

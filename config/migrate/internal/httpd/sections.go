@@ -200,13 +200,13 @@ func (s *server) rulesOf(h *host) []rule {
 }
 
 // convertSection converts a section and the directives in it.
-func (w *walker) convertSection(d *source.Directive, s scope) error {
+func (w *walker) convertSection(d *source.Directive, s scope) {
 	switch name := strings.ToLower(d.Name); name {
 	case "virtualhost":
 		h := w.server.hostOf[d]
 		if h == nil {
 			w.reportUnverified(d, "a <VirtualHost> cannot be nested in another section")
-			return nil
+			return
 		}
 		s = scope{context: "V", host: h, section: h.top}
 		w.recordScope(d, s)
@@ -215,42 +215,39 @@ func (w *walker) convertSection(d *source.Directive, s scope) error {
 			path = "mcmp.listeners"
 		}
 		w.conv.Note(d, result.Converted, path, "see the enclosed directives")
-		err := w.convertAll(d.Body, s)
+		w.convertAll(d.Body, s)
 		w.discardConditions()
-		return err
 	case "location", "locationmatch", "if", "proxymatch", "proxy":
-		return w.convertMatchingSection(d, s)
+		w.convertMatchingSection(d, s)
 	case "mdomain", "mdomainset":
 		w.conv.report(d, handleMDomain(w, d, s))
-		return w.convertAll(d.Body, s)
+		w.convertAll(d.Body, s)
 	case "requireall", "requireany", "requirenone":
 		inner := &requirement{all: name == "requireall", not: name == "requirenone"}
 		in := s.requireContainer()
 		in.children = append(in.children, inner)
 		s.require = inner
 		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
-		return w.convertAll(d.Body, s)
+		w.convertAll(d.Body, s)
 	case "limit", "limitexcept":
 		s.limit = &methodLimit{methods: withHead(d.Args), except: name == "limitexcept"}
 		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
-		return w.convertAll(d.Body, s)
-	}
-	if w.server.cluster && s.directory == nil {
-		if converted, err := w.convertMCMPDirectory(d, s); converted {
-			return err
+		w.convertAll(d.Body, s)
+	default:
+		isConverted := w.server.cluster && s.directory == nil && w.convertMCMPDirectory(d, s)
+		if !isConverted {
+			w.convertDirectory(d, s)
 		}
 	}
-	w.convertDirectory(d, s)
-	return nil
 }
 
 // convertMatchingSection converts a section that applies to a subset of requests: <Location>,
 // <Proxy>, <If> and their variants.
-func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
+func (w *walker) convertMatchingSection(d *source.Directive, s scope) {
 	matched, why := w.matchSection(d, s)
 	if matched == nil {
 		w.reportUnverified(d, why)
-		return nil
+		return
 	}
 	s.section = matched
 	if why != "" {
@@ -289,17 +286,19 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		s.balancer = w.server.balancerNamed(s.host, d, name)
 	}
 	if why == "" && s.context == "L" {
-		return w.convertAll(w.convertUpgradeRewrite(d.Body, s), s)
+		w.convertAll(w.convertUpgradeRewrite(d.Body, s), s)
+		return
 	}
 	if why == "" && matched.overrides == nil {
-		return w.convertAll(d.Body, s)
+		w.convertAll(d.Body, s)
+		return
 	}
 	body, skipped := partitionDirectives(d.Body, isAccessDirective)
 	for _, in := range skipped {
 		w.recordScope(in, s)
 		w.reportUnverified(in, "inside <"+d.Name+">, whose condition cannot be expressed as a rule")
 	}
-	return w.convertAll(body, s)
+	w.convertAll(body, s)
 }
 
 // matchSection returns a section with the requests that a <Location>, <Proxy> or <If> matches. The
@@ -312,7 +311,7 @@ func (w *walker) matchSection(d *source.Directive, s scope) (in *section, note s
 	switch {
 	case d.Is("If"):
 		all, ok := readConditions(strings.Join(d.Args, " "))
-		list, excluded, why := w.server.matchConditions(s.host, all)
+		list, excluded, _, why := w.server.matchConditions(s.host, all)
 		if !ok || why != "" {
 			return nil, cannotMatch + "this condition"
 		}

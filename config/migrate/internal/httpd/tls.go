@@ -153,11 +153,12 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users, hasC
 			ca = own
 		} else if usesCA && own != "" && own != ca {
 			why := "all virtual hosts on an address share one CA file, " + ca + ": give this host an address of its own for " + own
+			step := manual(key+".client_ca_file", why)
 			if users {
-				why = closedNote(why)
+				step = closed(step.path, closedNote(why))
 				h.deny(h.tls.on.Where(), everything)
 			}
-			c.Note(h.tls.on, result.Manual, key+".client_ca_file", why)
+			c.report(h.tls.on, step)
 		}
 	}
 	if asks == nil {

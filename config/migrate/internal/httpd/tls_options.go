@@ -45,10 +45,11 @@ func (c *converter) listenerOption(s *server, hosts []*host, section, key string
 		first = cmp.Or(first, o)
 		if o.from != nil && o.value != first.value {
 			note := "all virtual hosts on an address share this setting, which takes the value at " + first.from.Where()
-			if strings.HasPrefix(key, "client_crl") {
-				note = result.RestrictionLost + note + "; put all revocation lists into one directory"
+			isRevocation := strings.HasPrefix(key, "client_crl")
+			if isRevocation {
+				note += "; put all revocation lists into one directory"
 			}
-			c.Note(o.from, result.Manual, section+"."+key, note)
+			c.NoteAccess(o.from, result.OpenedIf(isRevocation), section+"."+key, note)
 		}
 	}
 	return first.value
@@ -204,7 +205,7 @@ func handleSSLOpenSSLConfCmd(w *walker, d *source.Directive, s scope) outcome {
 	case strings.EqualFold(d.Arg(0), "DHParameters"):
 		return needless("quorate has no DHE cipher suites")
 	default:
-		return manual("", unknownReason(d))
+		return unknownOutcome(d)
 	}
 }
 

@@ -18,7 +18,7 @@ func (all *settings) allowUpgrades(d *source.Directive, protocols ...string) {
 
 func handleEnableWsTunnel(w *walker, d *source.Directive, _ scope) outcome {
 	w.server.clusterSettings.allowUpgrades(d, "websocket")
-	return outcome{result.Copied, keyUpgrades, ""}
+	return copied(keyUpgrades, "")
 }
 
 func handleWSUpgradeHeader(w *walker, d *source.Directive, _ scope) outcome {
@@ -104,7 +104,7 @@ func (w *walker) convertUpgradeRewrite(body []*source.Directive, s scope) (rest 
 		conditions = append(conditions, readRewriteCond(d, s).withFlags(d))
 	}
 	d := rewrites[last]
-	matched, excluded, why := w.server.matchConditions(s.host, conditions)
+	matched, excluded, _, why := w.server.matchConditions(s.host, conditions)
 	if why != "" || excluded != nil || !slices.ContainsFunc(conditions, testsUpgrade) {
 		return body
 	}

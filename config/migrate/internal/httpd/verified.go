@@ -51,11 +51,14 @@ var contextNames = map[string]string{"S": "in the main server", "V": "in a virtu
 
 // reportUnverified reports a directive and its body as a manual step.
 func (w *walker) reportUnverified(d *source.Directive, why string) {
-	if mightRestrict(d) && !strings.Contains(why, result.RestrictionLost) {
-		why = result.RestrictionLost + why
+	if mightRestrict(d) {
+		w.conv.NoteAccess(d, result.Opened, "", why)
+	} else {
+		w.conv.Note(d, unconvertedKind(d), "", why)
 	}
-	w.conv.Note(d, unconvertedKind(d), "", why)
-	w.reportUnconverted(d, func(in *source.Directive) outcome { return outcome{unconvertedKind(in), "", "inside <" + d.Name + ">"} })
+	w.reportUnconverted(d, func(in *source.Directive) outcome {
+		return outcome{kind: unconvertedKind(in), note: "inside <" + d.Name + ">"}
+	})
 }
 
 // mightRestrict is like limitsAccess, but also counts redirects and rewrites, which can lead to a login page.
@@ -66,8 +69,11 @@ func mightRestrict(d *source.Directive) bool {
 
 // closedNote returns the note for a directive whose requests host.deny rejects.
 func closedNote(why string) string {
-	return result.RestrictionClosed + why + "; its requests receive 403 until you remove the rule that names this line"
+	return why + "; its requests receive 403 until you remove the rule that names this line"
 }
+
+// markClosed turns the report entries at FILE:LINE into manual steps whose requests host.deny rejects.
+func (c *converter) markClosed(from, why string) { c.MarkAccess(from, result.Closed, closedNote(why)) }
 
 // deny makes a host reject requests, whatever its other rules are.
 func (h *host) deny(from string, where ...match) {
@@ -79,17 +85,18 @@ func (h *host) deny(from string, where ...match) {
 // closeLostRestrictions denies the requests in the scopes of each restriction that was not converted.
 func (w *walker) closeLostRestrictions() {
 	for i, item := range w.conv.Items {
-		why := strings.Replace(item.Note, result.RestrictionLost, "", 1)
 		for _, s := range w.scopes[result.Location(item)] {
 			switch {
-			case why == item.Note || s.host.mcmp || strings.HasPrefix(item.Path, "mcmp."):
+			case item.Access != result.Opened || s.host.mcmp || strings.HasPrefix(item.Path, "mcmp."):
+				continue
 			case s.context == "D" || s.context == "P": // the paths of these sections are not known yet
 				s.accessConfig().hasUnknownCondition = true
-				w.conv.Items[i].Note = result.RestrictionClosed + why + "; the requests of its section receive 403 until you convert without it"
+				w.conv.Items[i].Note = item.Note + "; the requests of its section receive 403 until you convert without it"
 			default:
 				s.host.deny(result.Location(item), s.section.where...)
-				w.conv.Items[i].Note = closedNote(why)
+				w.conv.Items[i].Note = closedNote(item.Note)
 			}
+			w.conv.Items[i].Access = result.Closed
 		}
 	}
 }
@@ -112,7 +119,7 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 	c.rejectDifferentClientAddresses(s, h)
 	for _, r := range s.actionRules(h) { // even if a section's rule hides it
 		if r.problem != "" {
-			c.MarkManual(r.from, r.problem)
+			c.MarkAccess(r.from, r.access, r.problem)
 		}
 	}
 	c.rejectRoutedRootIndex(s, h, sections, actions)
@@ -167,7 +174,7 @@ func (c *converter) rejectCompetingFallbacks(h *host, in *section, later []*sect
 		}
 		if both := intersectAll(in.where, o.where); both != nil {
 			h.deny(d.Where(), both...)
-			c.MarkManual(d.Where(), closedNote("the section at "+o.from+" also has mod_rewrite directives or a fallback: use only FallbackResource and convert again"))
+			c.markClosed(d.Where(), "the section at "+o.from+" also has mod_rewrite directives or a fallback: use only FallbackResource and convert again")
 		}
 	}
 }
@@ -201,7 +208,7 @@ func (c *converter) rejectSatisfyAnyBypass(in *section, sections []*section) {
 func (c *converter) rejectMixedTLS(p *port, h *host) {
 	if h.d != nil && (h.tls.on != nil) != p.tls {
 		h.deny(h.d.Where(), everything)
-		c.MarkManual(h.d.Where(), closedNote("an address cannot serve both TLS and plain HTTP: give all its virtual hosts the same SSLEngine and convert again"))
+		c.markClosed(h.d.Where(), "an address cannot serve both TLS and plain HTTP: give all its virtual hosts the same SSLEngine and convert again")
 	}
 }
 
@@ -231,7 +238,7 @@ func (c *converter) rejectDifferentClientAddresses(s *server, h *host) {
 		if r.clients != nil || allowsSome {
 			r.clients = nil
 			h.deny(r.from, r.match)
-			c.MarkManual(r.from, closedNote("quorate accepts any client address from traffic.trusted_proxies, on all hosts, but mod_remoteip did not here"))
+			c.markClosed(r.from, "quorate accepts any client address from traffic.trusted_proxies, on all hosts, but mod_remoteip did not here")
 		}
 	}
 }
@@ -290,7 +297,7 @@ func (c *converter) rejectFallbackBelowFiles(s *server, h *host, files *rule) {
 		f.names = nil
 		if m, ok := f.requestsOf(files); ok && f.paths != nil {
 			h.deny(f.from, m)
-			c.MarkManual(f.from, closedNote("httpd also applied this section to the fallback of a missing file in these directories"))
+			c.markClosed(f.from, "httpd also applied this section to the fallback of a missing file in these directories")
 		} else if ok {
 			c.Warn("%s: this restriction also rejects such a name in a missing directory, for which httpd served the fallback", f.from)
 		}
@@ -317,11 +324,11 @@ func (c *converter) rejectRoutedIndexes(s *server, h *host, files rule, from str
 				c.MarkManual(cmp.Or(from, r.from), "a worker supplied the index "+name+", but quorate looks only for a file: add a rule with rewrite_path")
 			case r.act.kind == "redirect" && !slices.ContainsFunc(s.rewritesOf(h), func(o rule) bool { return o.from == r.from }):
 				h.deny(r.from, dirs...)
-				c.MarkManual(r.from, closedNote("httpd also redirected a directory if this matched its index: add a rule for the directory"))
+				c.markClosed(r.from, "httpd also redirected a directory if this matched its index: add a rule for the directory")
 			case r.act.kind == "redirect" && (slices.ContainsFunc(s.actionRules(h), func(o rule) bool { return o.from != r.from && isForIndex(o.match) }) ||
 				slices.ContainsFunc(s.allSections(h), func(in *section) bool { return slices.ContainsFunc(in.where, isForIndex) })):
 				h.deny(r.from, dirs...)
-				c.MarkManual(r.from, closedNote("httpd skipped this redirect for the index of a directory, and applied the other directives for "+name+": add a rule for the directory"))
+				c.markClosed(r.from, "httpd skipped this redirect for the index of a directory, and applied the other directives for "+name+": add a rule for the directory")
 			}
 		}
 	}

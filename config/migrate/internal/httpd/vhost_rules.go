@@ -264,7 +264,7 @@ func (c *converter) writeRules(s *server) {
 	list = c.validRules(list)
 	for _, r := range list {
 		if w.add(r); r.problem != "" {
-			c.MarkManual(r.from, r.problem)
+			c.MarkAccess(r.from, r.access, r.problem)
 		}
 		if r.act != nil && r.act.path != "" {
 			c.Warn("a path from rewrite_path must pass the access and reject rules for both the original and the new path, so quorate can deny requests that httpd allowed")

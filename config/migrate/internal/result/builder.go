@@ -17,6 +17,7 @@ type Builder struct {
 	Items           []Item
 	defaults        map[string]string // default of each scalar setting, formatted as by config.Effective
 	warnings        []string
+	accessWarnings  []string // they precede the others
 	hints           []string
 	secrets         []Secret
 	secretsDir      string
@@ -41,13 +42,24 @@ func (b *Builder) AddFile(file string) {
 
 // ResetReport discards all items and warnings, and the file order.
 func (b *Builder) ResetReport() {
-	b.Items, b.warnings = nil, nil
+	b.Items = nil
+	b.warnings = nil
+	b.accessWarnings = nil
 	clear(b.order)
 }
 
 // Note adds an entry to the report. The entry becomes a manual step if the directive has an
-// unresolved variable or if the note reports a lost restriction.
+// unresolved variable.
 func (b *Builder) Note(d *source.Directive, kind Kind, path, note string) {
+	b.addItem(d, kind, Unchanged, path, note)
+}
+
+// NoteAccess adds a manual step with its effect on access.
+func (b *Builder) NoteAccess(d *source.Directive, access Access, path, note string) {
+	b.addItem(d, Manual, access, path, note)
+}
+
+func (b *Builder) addItem(d *source.Directive, kind Kind, access Access, path, note string) {
 	if len(d.Unknown) > 0 && !isHostSpecific(d, kind) {
 		kind = Manual
 		if note != "" {
@@ -55,13 +67,10 @@ func (b *Builder) Note(d *source.Directive, kind Kind, path, note string) {
 		}
 		note = source.MissingValueAdvice(d.Unknown) + note
 	}
-	if strings.Contains(note, RestrictionLost) {
-		kind = Manual
-	}
 	if d.From != nil {
 		d = d.From
 	}
-	item := Item{d.File, d.Line, d.Name, b.displayValue(d), kind, path, note}
+	item := Item{d.File, d.Line, d.Name, b.displayValue(d), kind, path, note, access}
 	if n := len(b.Items); n > 0 && b.Items[n-1] == item {
 		return
 	}
@@ -116,6 +125,13 @@ func (b *Builder) SecretFile(d *source.Directive, path, name, value string) stri
 func (b *Builder) Warn(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(b.warnings, text) {
 		b.warnings = append(b.warnings, text)
+	}
+}
+
+// WarnOfAccess is like Warn, for a warning about access control.
+func (b *Builder) WarnOfAccess(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(b.accessWarnings, text) {
+		b.accessWarnings = append(b.accessWarnings, text)
 	}
 }
 
@@ -178,10 +194,11 @@ func (b *Builder) Result() (*Result, error) {
 	for i := range b.Items {
 		item := &b.Items[i]
 		item.Value = redactValue(item.Value)
-		item.Note = redactMessage(item.Note)
+		item.Note = accessLabels[item.Access] + redactMessage(item.Note)
 	}
-	for i := range b.warnings {
-		b.warnings[i] = redactMessage(b.warnings[i])
+	warnings := []string{}
+	for _, w := range slices.Concat(b.accessWarnings, b.warnings) {
+		warnings = append(warnings, redactMessage(w))
 	}
 	b.describeRules()
 	text, err := b.Doc.marshal()
@@ -192,7 +209,7 @@ func (b *Builder) Result() (*Result, error) {
 		return cmp.Or(x.rank()-y.rank(), b.order[x.File]-b.order[y.File], x.Line-y.Line)
 	})
 	// Use empty slices so that the JSON output has [] instead of null.
-	return &Result{Document: text, Items: append([]Item{}, b.Items...), Warnings: append([]string{}, b.warnings...),
+	return &Result{Document: text, Items: append([]Item{}, b.Items...), Warnings: warnings,
 		Hints: append([]string{}, b.hints...), Secrets: b.secrets}, nil
 }
 

@@ -25,9 +25,9 @@ func TestResultListsOpenedThenClosedThenOtherItems(t *testing.T) {
 	b.AddFile("a")
 	b.Note(&source.Directive{File: "a", Line: 1}, Copied, "", "")
 	b.Note(&source.Directive{File: "b", Line: 3}, Copied, "", "")
-	b.Note(&source.Directive{File: "b", Line: 2}, Copied, "", "")
-	b.Note(&source.Directive{File: "a", Line: 4}, Manual, "", RestrictionClosed)
-	b.Note(&source.Directive{File: "a", Line: 5}, Copied, "", RestrictionLost)
+	b.Note(&source.Directive{File: "b", Line: 2}, Copied, "", "a value can quote "+RestrictionLost)
+	b.NoteAccess(&source.Directive{File: "a", Line: 4}, Closed, "", "")
+	b.NoteAccess(&source.Directive{File: "a", Line: 5}, Opened, "", "")
 	var got []string
 	for _, i := range finish(t, b).Items {
 		got = append(got, fmt.Sprintf("%s %c", Location(i), i.Kind))
@@ -145,7 +145,7 @@ func TestOmittedRestrictionIsReportedAsLost(t *testing.T) {
 	} {
 		b := New("")
 		b.InvalidItems("rules", []*yaml.Node{Object("unknown", "1", c.key, c.value)})
-		if len(b.Items) != 1 || b.Items[0].widensAccess() != c.isLost {
+		if len(b.Items) != 1 || b.Items[0].Access != OpenedIf(c.isLost) {
 			t.Errorf("%s: %v: got %+v", c.key, c.value, b.Items)
 		}
 	}
@@ -169,5 +169,14 @@ func TestMarkManualChangesOnlyTheSharedEntriesOfALine(t *testing.T) {
 	b.MarkManual("a:1", "why")
 	if !slices.Equal(b.Items, want) {
 		t.Errorf("got %+v, want %+v", b.Items, want)
+	}
+}
+
+func TestWarningsAboutAccessComeFirst(t *testing.T) {
+	b := New("")
+	b.Warn("about networks")
+	b.WarnOfAccess("open")
+	if got, want := finish(t, b).Warnings, []string{"open", "about networks"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

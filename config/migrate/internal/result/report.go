@@ -19,6 +19,9 @@ const (
 	StatusPagesRemoved = "httpd's status pages, such as server-status, are no longer available, and their paths receive 404: use quorate status, quorate workers and the metrics instead"
 )
 
+// accessLabels start the notes of a finished conversion.
+var accessLabels = map[Access]string{Opened: RestrictionLost, Closed: RestrictionClosed}
+
 // The layout of the report, in columns.
 const (
 	ReportWidth    = 120
@@ -43,9 +46,7 @@ func (r *Result) Report(all bool) string {
 		rows := groupedRows(r.Items)
 		left := sort.Search(len(rows), func(i int) bool { return rows[i].Kind != Manual })
 		writeRows(&b, rows[:left])
-		others := slices.DeleteFunc(slices.Clone(r.Warnings), accessWarning.MatchString)
-		writeRemarks(&b, "warning: ", slices.DeleteFunc(slices.Clone(r.Warnings), func(w string) bool { return !accessWarning.MatchString(w) }))
-		writeRemarks(&b, "warning: ", others)
+		writeRemarks(&b, "warning: ", r.Warnings)
 		writeRows(&b, rows[left:])
 		if len(r.Hints) > 0 {
 			b.WriteString("Use --verbose to also show hints about defaults and the directives that are not needed.\n")
@@ -54,9 +55,6 @@ func (r *Result) Report(all bool) string {
 	fmt.Fprintf(&b, "%d converted, %d to review manually, %d not needed\n", r.Count(Copied, Converted), r.Count(Manual), r.Count(Needless))
 	return b.String()
 }
-
-// accessWarning matches warnings about access control, which are printed first.
-var accessWarning = regexp.MustCompile(`(?i)any address|not verified|networks`)
 
 func writeRemarks(b *strings.Builder, label string, all []string) {
 	for _, remark := range all {
@@ -113,7 +111,7 @@ func groupedRows(items []Item) []row {
 		if i.Kind == Manual && accessDirective.MatchString(i.Directive+" "+i.Path) {
 			is.value = i.Value
 		}
-		if n, again := at[is]; again && !i.widensAccess() {
+		if n, again := at[is]; again && i.Access != Opened {
 			rows[n].more++
 			continue
 		}

@@ -5,19 +5,19 @@ import "testing"
 // The report starts with the manual steps. Items with the same note share an entry, except for lost
 // restrictions.
 func TestShortReportGroupsAndSortsEntries(t *testing.T) {
-	r := &Result{Warnings: []string{"look", "open to any address"}, Items: []Item{
-		{"a", 1, "Listen", "80", Converted, "traffic.listeners", ""},
-		{"a", 2, "User", "x", Needless, "", ""},
-		{"a", 3, "RewriteRule", "^/a /b", Manual, "", "rewriting"},
-		{"a", 4, "ProxyPass", "/x !", Manual, "shared.rules", "rejected"},
-		{"a", 5, "Require", "user a", Manual, "", "closed"},
-		{"a", 5, "LocationMatch", "/WEB-INF/", Manual, "", "at the begin"},
-		{"a", 5, "LocationMatch", "/old/", Manual, "", "at the begin"},
-		{"a", 6, "rewriterule", "^/c /d", Manual, "", "rewriting"},
-		{"b", 1, "RewriteRule", "^/e /f", Manual, "", "rewriting"},
-		{"b", 2, "Listen", "81", Converted, "traffic.listeners", ""},
-		{"b", 3, "If", "x", Manual, "shared.rules", RestrictionLost + "why"},
-		{"b", 4, "If", "x", Manual, "shared.rules", RestrictionLost + "why"},
+	r := &Result{Warnings: []string{"open to any address", "look"}, Items: []Item{
+		{"a", 1, "Listen", "80", Converted, "traffic.listeners", "", Unchanged},
+		{"a", 2, "User", "x", Needless, "", "", Unchanged},
+		{"a", 3, "RewriteRule", "^/a /b", Manual, "", "rewriting", Unchanged},
+		{"a", 4, "ProxyPass", "/x !", Manual, "shared.rules", "rejected", Unchanged},
+		{"a", 5, "Require", "user a", Manual, "", "closed", Unchanged},
+		{"a", 5, "LocationMatch", "/WEB-INF/", Manual, "", "at the begin", Unchanged},
+		{"a", 5, "LocationMatch", "/old/", Manual, "", "at the begin", Unchanged},
+		{"a", 6, "rewriterule", "^/c /d", Manual, "", "rewriting", Unchanged},
+		{"b", 1, "RewriteRule", "^/e /f", Manual, "", "rewriting", Unchanged},
+		{"b", 2, "Listen", "81", Converted, "traffic.listeners", "", Unchanged},
+		{"b", 3, "If", "x", Manual, "shared.rules", RestrictionLost + "why", Opened},
+		{"b", 4, "If", "x", Manual, "shared.rules", RestrictionLost + "why", Opened},
 	}}
 	const want = `b:3  !  If x                            -> shared.rules: open now (restriction lost): why
 b:4  !  If x                            -> shared.rules: open now (restriction lost): why

@@ -2,10 +2,7 @@
 // for each directive, and the secret files.
 package result
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // Kind classifies the outcome of converting a directive.
 type Kind byte
@@ -20,6 +17,31 @@ const (
 // MarshalText returns the symbol that represents the kind in the report.
 func (k Kind) MarshalText() ([]byte, error) { return []byte{byte(k)}, nil }
 
+// Access is the effect of a directive's conversion on the clients and workers that are allowed.
+type Access string
+
+const (
+	Unchanged Access = ""
+	Opened    Access = "open"   // quorate allows clients or workers that the old server denied
+	Closed    Access = "closed" // requests are denied until the manual step is done
+)
+
+// OpenedIf returns the effect of omitting a directive or rule, given whether it restricts access.
+func OpenedIf(restricts bool) Access {
+	if restricts {
+		return Opened
+	}
+	return Unchanged
+}
+
+// With returns the effect of both a and other. Opened takes precedence, because it must not be overlooked.
+func (a Access) With(other Access) Access {
+	if a == Opened || other == Unchanged {
+		return a
+	}
+	return other
+}
+
 // Item is one entry of the report.
 type Item struct {
 	File      string `json:"file"`
@@ -29,21 +51,13 @@ type Item struct {
 	Kind      Kind   `json:"kind"`
 	Path      string `json:"path"` // the key in the new configuration, or ""
 	Note      string `json:"note"`
+	Access    Access `json:"access,omitempty"`
 }
 
 // rank returns the position of the item's group in a report: opened paths, closed paths, and the rest.
-func (i Item) rank() int {
-	if i.widensAccess() {
-		return -2
-	}
-	if strings.Contains(i.Note, RestrictionClosed) {
-		return -1
-	}
-	return 0
-}
+func (i Item) rank() int { return accessRanks[i.Access] }
 
-// widensAccess reports whether quorate allows clients or workers that the old server denied.
-func (i Item) widensAccess() bool { return strings.Contains(i.Note, RestrictionLost) }
+var accessRanks = map[Access]int{Opened: -2, Closed: -1}
 
 // Secret is a secret file that the new configuration refers to by name.
 type Secret struct {

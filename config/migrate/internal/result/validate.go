@@ -52,11 +52,7 @@ func (b *Builder) InvalidItems(list string, items []*yaml.Node) map[int]bool {
 			continue
 		}
 		invalid[i] = true
-		why := "omitted: " + strings.TrimSpace(key+" "+e.Rule)
-		if restrictsAccess(items[i]) {
-			why = RestrictionLost + why
-		}
-		b.MarkManual(items[i].HeadComment, why)
+		b.MarkAccess(items[i].HeadComment, OpenedIf(restrictsAccess(items[i])), "omitted: "+strings.TrimSpace(key+" "+e.Rule))
 	}
 	return invalid
 }
@@ -73,7 +69,10 @@ func restrictsAccess(item *yaml.Node) bool {
 
 // MarkManual turns the report entries at the given FILE:LINE into manual steps with the given
 // reason. If there is no such entry, it adds one.
-func (b *Builder) MarkManual(from, why string) {
+func (b *Builder) MarkManual(from, why string) { b.MarkAccess(from, Unchanged, why) }
+
+// MarkAccess is like MarkManual, and adds an effect on access.
+func (b *Builder) MarkAccess(from string, access Access, why string) {
 	known := false
 	for i := range b.Items {
 		item := &b.Items[i]
@@ -81,6 +80,7 @@ func (b *Builder) MarkManual(from, why string) {
 			continue
 		}
 		known = true
+		item.Access = item.Access.With(access)
 		if !strings.Contains(item.Note, why) {
 			item.Kind = Manual
 			item.Path = cmp.Or(item.Path, "shared.rules")
@@ -88,7 +88,7 @@ func (b *Builder) MarkManual(from, why string) {
 		}
 	}
 	if !known {
-		item := Item{File: cmp.Or(from, "(generated)"), Line: 1, Directive: "(rule)", Kind: Manual, Path: "shared.rules", Note: why}
+		item := Item{File: cmp.Or(from, "(generated)"), Line: 1, Directive: "(rule)", Kind: Manual, Path: "shared.rules", Note: why, Access: access}
 		if m := fileAndLine.FindStringSubmatch(from); m != nil {
 			item.File = m[1]
 			item.Line, _ = strconv.Atoi(m[2]) // cannot fail: the submatch contains only digits

@@ -28,8 +28,8 @@ func (w *converter) selectBalancer() {
 	}
 	w.server = cmp.Or(undertow.child("server"), &element{position: undertow.position, name: "server", values: w.values})
 	w.filter = undertow.find("mod-cluster")[0]
-	w.b.Note(w.directiveFor(w.filter, "name"), result.Manual, "shared.rules",
-		result.RestrictionClosed+"no host refers to this filter, so all requests receive 404: add a filter-ref and convert again")
+	w.b.NoteAccess(w.directiveFor(w.filter, "name"), result.Closed, "shared.rules",
+		"no host refers to this filter, so all requests receive 404: add a filter-ref and convert again")
 }
 
 // defaultName returns the name of the default "server" of a subsystem, or of the default "host" of a server.
@@ -60,12 +60,12 @@ func reverseProxies(e *element) []*element {
 // reportFixedBackends reports an Undertow subsystem that balances without a mod-cluster filter.
 func (w *converter) reportFixedBackends(undertow *element) {
 	for _, e := range reverseProxies(undertow) {
-		note := result.RestrictionClosed + "a load balancer with fixed backends is not converted: configure its listeners, " +
+		note := "a load balancer with fixed backends is not converted: configure its listeners, " +
 			"replace the rule with allow_clients: [none], and add its backends as static workers"
 		if to := w.reverseProxyTargets(e.get("name")); to != nil {
 			note += ": " + strings.Join(to, ", ")
 		}
-		w.b.Note(w.directiveFor(e, "name"), result.Manual, "shared.workers", note)
+		w.b.NoteAccess(w.directiveFor(e, "name"), result.Closed, "shared.workers", note)
 	}
 	w.reportRemaining(undertow, result.Manual, "not converted")
 }

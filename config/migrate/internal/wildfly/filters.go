@@ -101,7 +101,7 @@ func (w *converter) closePaths(h *virtualHost, where scope, d *source.Directive,
 	for _, path := range where.prefixes {
 		h.closed = append(h.closed, restriction{from: d, path: path})
 	}
-	w.b.Note(d, result.Manual, "shared.rules", result.RestrictionClosed+"all clients are denied for "+strings.Join(where.prefixes, ", ")+", because "+why+
+	w.b.NoteAccess(d, result.Closed, "shared.rules", "all clients are denied for "+strings.Join(where.prefixes, ", ")+", because "+why+
 		": configure the equivalent, and remove the rule with allow_clients: [none]")
 }
 

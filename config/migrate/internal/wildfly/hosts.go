@@ -34,7 +34,7 @@ func (w *converter) convertHosts() {
 			}
 		}
 		if len(e.find("filter-ref"))+len(e.find("location")) == 0 {
-			w.b.Note(w.directiveFor(e, "name"), result.Manual, "shared.rules", result.RestrictionClosed+
+			w.b.NoteAccess(w.directiveFor(e, "name"), result.Closed, "shared.rules",
 				"this host's names receive 404. If nothing uses the host, WildFly passes them to the default host: in that case, remove its rules")
 		}
 		if h.names != nil {

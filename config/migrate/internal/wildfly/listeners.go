@@ -31,7 +31,7 @@ func (w *converter) convertServer() {
 				for _, a := range l.attrs {
 					switch {
 					case a.name == "enabled" && l.get(a.name) == "false":
-						w.b.Note(w.directiveFor(l, a.name), result.Manual, "mcmp.listeners", result.RestrictionClosed+"this listener was disabled, so it listens only on loopback: set its address if workers must register")
+						w.b.NoteAccess(w.directiveFor(l, a.name), result.Closed, "mcmp.listeners", "this listener was disabled, so it listens only on loopback: set its address if workers must register")
 					case !slices.Contains([]string{"name", "socket-binding", "ssl-context", "security-realm", "verify-client"}, a.name):
 						w.b.Note(w.directiveFor(l, a.name), result.Needless, "", "MCMP listeners use the settings in the mcmp section")
 					}

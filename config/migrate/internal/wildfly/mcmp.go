@@ -51,7 +51,7 @@ func (w *converter) convertManagementBinding(d *source.Directive) {
 	}
 	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), comment)
 	if hadTLS {
-		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.RestrictionClosed+"workers registered over TLS, but this listener has no TLS yet and listens only on loopback: add its certificate, then set its address")
+		w.b.NoteAccess(d, result.Closed, "mcmp.listeners[].tls", "workers registered over TLS, but this listener has no TLS yet and listens only on loopback: add its certificate, then set its address")
 		w.reportKeyStore(d, "mcmp.listeners[].tls")
 	}
 	if !w.sharedPort {
@@ -101,7 +101,7 @@ func (w *converter) convertMCMPAccess() {
 	for _, r := range w.mcmpRestrictions() {
 		if len(allowed.Subtract(r.allowed)) > 0 {
 			allowed, from = allowed.Intersect(r.allowed), r.from.Where()
-			w.b.Note(r.from, result.Manual, key, result.RestrictionClosed+"this can also restrict MCMP: check that the list has the networks of the workers")
+			w.b.NoteAccess(r.from, result.Closed, key, "this can also restrict MCMP: check that the list has the networks of the workers")
 		}
 	}
 	binding, err := w.findSocketBinding(w.filter.get("management-socket-binding"))
@@ -112,7 +112,7 @@ func (w *converter) convertMCMPAccess() {
 		w.b.Doc.List(key, allowed.Strings(), from)
 	case err == nil && !isLoopback(binding.host):
 		w.b.Doc.List(key, allowed.Strings(), "WildFly allowed any address: list the networks of the workers")
-		w.b.Warn("workers can register from any address and receive your traffic: list their networks in mcmp.allowed_cidrs")
+		w.b.WarnOfAccess("workers can register from any address and receive your traffic: list their networks in mcmp.allowed_cidrs")
 	}
 }
 

@@ -72,9 +72,14 @@ func (w *converter) reportAttributes(e *element, kind result.Kind, path, why str
 	}
 }
 
-// reportWhole adds one entry of the given kind for e. The entries for its contents refer to that one.
+// reportWhole adds one entry of the given kind for e.
 func (w *converter) reportWhole(e *element, kind result.Kind, why string) {
 	w.b.Note(w.directiveFor(e, ""), kind, "", why)
+	w.reportParts(e)
+}
+
+// reportParts adds entries for the contents of e that refer to the entry of e.
+func (w *converter) reportParts(e *element) {
 	part := "part of the " + e.name + " " + e.get("name")
 	for _, a := range e.attrs {
 		if a.name != "name" {

@@ -136,7 +136,7 @@ func (w *converter) writeRules() {
 		}
 	}
 	if len(rules) > 0 && len(w.b.InvalidItems("rules", rules)) > 0 {
-		w.b.Note(defaultHost.from, result.Manual, "shared.rules", result.RestrictionClosed+"all clients are denied, because a rule was omitted: add it, and remove the first rule")
+		w.b.NoteAccess(defaultHost.from, result.Closed, "shared.rules", "all clients are denied, because a rule was omitted: add it, and remove the first rule")
 		rules = slices.Insert(rules, 0, defaultHost.rule(defaultHost.from, "/", "allow_clients", []string{"none"}))
 	}
 	for _, rule := range rules {

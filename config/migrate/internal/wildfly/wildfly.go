@@ -232,7 +232,8 @@ func (w *converter) convertUndertow(sub *element) {
 			}
 		case "server":
 			if e != w.server {
-				w.reportWhole(e, result.Manual, result.RestrictionClosed+"only the server "+w.server.get("name")+" is converted: convert a copy of the file that has only "+e.get("name")+", for a separate cluster")
+				w.b.NoteAccess(w.directiveFor(e, ""), result.Closed, "", "only the server "+w.server.get("name")+" is converted: convert a copy of the file that has only "+e.get("name")+", for a separate cluster")
+				w.reportParts(e)
 			}
 		case "handlers", "servlet-container", "buffer-cache", "application-security-domains", "byte-buffer-pool":
 			w.b.Note(w.directiveFor(e, ""), result.Needless, "", noteApplicationSetting)
