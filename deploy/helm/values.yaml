@@ -11,6 +11,8 @@ existingSecret: ""
 # quorate's configuration, merged over the chart's defaults. It must say who can register a worker:
 # set mcmp.tokens_file or mcmp.allowed_cidrs.
 config: {}
+# An upgrade that changes config.shared fails, unless this confirms that you run `quorate config apply` after it.
+applySharedSeparately: false
 # Secrets, such as TLS certificates. Each is mounted at /etc/quorate/secrets/NAME.
 secretMounts: []
 # Further items of the pod's volumes and initContainers, and of its container's volumeMounts, env and envFrom.

@@ -185,7 +185,7 @@ func TestCustomValues(t *testing.T) {
 	}
 
 	// Two of five voters stop simultaneously.
-	run(t, "helm upgrade quorate ../helm --reuse-values --set replicas=3,config.shared.voters=3")
+	run(t, "helm upgrade quorate ../helm --reuse-values --set replicas=3,config.shared.voters=3,applySharedSeparately=true")
 	run(t, "kubectl rollout status statefulset/quorate --timeout 3m")
 	run(t, "kubectl exec quorate-0 -- quorate config apply /etc/quorate/config/quorate.yaml")
 	if s := awaitHealthy(t, 3); s.Cluster.ID != cluster || s.Cluster.Voters != 3 {

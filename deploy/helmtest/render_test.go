@@ -3,6 +3,10 @@
 package helmtest
 
 import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -133,5 +137,64 @@ func TestValuesOfFirstReleaseAreEnough(t *testing.T) {
 	}
 	if got, want := render(chart), render("../helm"); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+// startAPIServer serves as much of the Kubernetes API as a dry run of the chart needs, for a release with the given
+// configuration. It returns a kubeconfig file.
+func startAPIServer(t *testing.T, installed string) string {
+	t.Helper()
+	configMap, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "ConfigMap", "data": map[string]string{"quorate.yaml": installed}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	responses := map[string]string{
+		"/version":        `{"major": "1", "minor": "34", "gitVersion": "v1.34.3"}`,
+		"/api":            `{"versions": ["v1"]}`,
+		"/apis":           `{"groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]}, {"name": "policy", "versions": [{"groupVersion": "policy/v1", "version": "v1"}]}]}`,
+		"/api/v1":         `{"resources": [{"name": "configmaps", "namespaced": true, "kind": "ConfigMap"}, {"name": "services", "namespaced": true, "kind": "Service"}]}`,
+		"/apis/apps/v1":   `{"resources": [{"name": "statefulsets", "namespaced": true, "kind": "StatefulSet"}]}`,
+		"/apis/policy/v1": `{"resources": [{"name": "poddisruptionbudgets", "namespaced": true, "kind": "PodDisruptionBudget"}]}`,
+	}
+	if installed != "" {
+		responses["/api/v1/namespaces/default/configmaps/quorate"] = string(configMap)
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if responses[r.URL.Path] == "" {
+			http.NotFound(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, responses[r.URL.Path])
+	}))
+	t.Cleanup(server.Close)
+	file := filepath.Join(t.TempDir(), "kubeconfig")
+	text := "{current-context: a, contexts: [{name: a, context: {cluster: a}}], clusters: [{name: a, cluster: {server: '" + server.URL + "'}}]}"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func TestUpgradeWithChangedSharedSettingsFails(t *testing.T) {
+	const voters = "shared: {voters: 3, limits: {workers: 2000000}}"
+	const sameValues = "config.shared.voters=3,config.shared.limits.workers=2000000"
+	for _, c := range []struct {
+		installed, values string
+		fails             bool
+	}{
+		{"", sameValues, false},
+		{voters, sameValues, false},
+		{voters, sameValues + ",config.log.level=debug", false},
+		{voters, "replicas=3", false},
+		{voters, "config.shared.voters=5", true},
+		{"log: {level: info}", sameValues, true},
+		{voters, "config.shared.voters=5,applySharedSeparately=true", false},
+	} {
+		out, err := try("helm template quorate ../helm --dry-run=server --is-upgrade --disable-openapi-validation --kubeconfig %s "+
+			"--values testdata/workers.yaml --set existingSecret=mine,%s", startAPIServer(t, c.installed), c.values)
+		if (err != nil) != c.fails || strings.Contains(out, "--set applySharedSeparately=true") != c.fails {
+			t.Errorf("%s over %q: %v", c.values, c.installed, err)
+		}
 	}
 }

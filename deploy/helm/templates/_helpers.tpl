@@ -41,6 +41,16 @@ metrics:
 {{- end }}
 {{- end }}
 
+{{/* Fails if an upgrade changes config.shared, because a replica reads that section only when it creates a cluster. */}}
+{{- define "quorate.checkShared" -}}
+{{- $name := include "quorate.name" . -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "quorate.yaml" "" | fromYaml -}}
+{{- $wanted := (toYaml .Values.config | fromYaml).shared -}}
+{{- if and $installed $wanted (ne (toJson $installed.shared) (toJson $wanted)) (not .Values.applySharedSeparately) }}
+{{- fail (printf "config.shared has changed, but an upgrade does not apply it: repeat the upgrade with --set applySharedSeparately=true, and then run `kubectl -n %s exec %s-0 -- quorate config apply /etc/quorate/config/quorate.yaml`" .Release.Namespace $name) }}
+{{- end }}
+{{- end }}
+
 {{/* The URL of the admin port inside a pod. */}}
 {{- define "quorate.adminURL" -}}
 {{- $admin := .Values.config.admin | default dict -}}

@@ -1,4 +1,5 @@
 {{- include "quorate.checkRegistration" . -}}
+{{- include "quorate.checkShared" . -}}
 {{- $name := include "quorate.name" . -}}
 apiVersion: v1
 kind: ConfigMap
