@@ -1,13 +1,15 @@
 package config
 
 import (
+	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
 	"golang.org/x/net/idna"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // An Application is an item of shared.applications: the settings of one context. If several items
@@ -100,6 +102,7 @@ func (l *loader) checkApplications() {
 			l.checkMaskedURL(path+".health_check.path", h.Path)
 			l.checkMaskedValues(path+".health_check.headers", h.Headers)
 		}
+		l.checkWaitWorker(path+".wait_worker", a.WaitWorker)
 		l.checkTCPApplication(path, a)
 		l.checkApplicationCookies(path, a)
 		l.checkCookieDomain(path, a)
@@ -161,4 +164,11 @@ func canonicalHost(host string) string {
 		return "*." + name
 	}
 	return name
+}
+
+// checkWaitWorker reports a fraction of a second, which the cluster cannot store.
+func (l *loader) checkWaitWorker(path string, wait Auto[time.Duration]) {
+	if seconds := int64(wait.Value / time.Second); wait.Value%time.Second != 0 {
+		l.refuseChange(path, "must be whole seconds", fmt.Sprintf("write %ds or %ds", seconds, seconds+1))
+	}
 }

@@ -169,3 +169,33 @@ func TestOnlyTheFirstErrorsHaveSuggestions(t *testing.T) {
 		t.Errorf("%d suggestions, want %d", len(suggesting), maxSuggestions)
 	}
 }
+
+// Earlier releases accepted these values, so a replica whose file has one must still start.
+func TestLaterLimitsRefuseOnlyChanges(t *testing.T) {
+	variables := func(n int) string { return `"` + strings.Repeat("$host", n) + `"` }
+	for shared, want := range map[string]string{
+		"wait_worker: 500ms": "must be whole seconds",
+		"applications: [{context: /a, wait_worker: 1500ms}]":                        "write 1s or 2s",
+		"wait_worker: 2000ms":                                                       "",
+		"rules: [{request_headers: {set: {A: " + variables(33) + "}}}]":             "at most 32",
+		"rules: [{request_headers: {set: {A: " + variables(32) + "}}}]":             "",
+		"rules: [{action: respond, body: " + variables(33) + "}]":                   "at most 32",
+		"rules: [{response_headers: {remove: [" + numbered(1001, "X-%d-*") + "]}}]": "at most 1000 items",
+		"rules: [{response_headers: {remove: [" + numbered(1000, "X-%d-*") + "]}}]": "",
+	} {
+		text := []byte("shared: {" + shared + "}")
+		own, err := LoadShared("q.yaml", text)
+		if err != nil {
+			t.Fatalf("%.60s: %v", shared, err)
+		}
+		_, sent := LoadSent("body", text)
+		for _, err := range []error{sent, own.CheckChange(false)} {
+			if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%.60s: got %.200v, want %q", shared, err, want)
+			}
+		}
+		if warnings := strings.Join(own.Warnings, "\n"); !strings.Contains(warnings, want) {
+			t.Errorf("%.60s: the warnings are %q", shared, warnings)
+		}
+	}
+}

@@ -82,6 +82,7 @@ of the listeners, the cluster port and the connections to workers are [reloaded 
 | ` + "`shared.rules`" + ` | 10,000 rules and 2 MiB, including headers and error pages |
 | A regular expression in a rule | 2,048 bytes and 4,096 compiled instructions; 500,000 instructions in all rules |
 | Conditions of a rule; captures and variables in one value | 32 each |
+| Header changes of one rule, for requests and for responses | 1,000 each |
 | Rules and static workers in one change | 4 MiB |
 
 Every use of a YAML anchor or an error page counts toward these limits, so prefer one rule that matches many hosts.

@@ -67,7 +67,9 @@ func (l *loader) checkBody(path string, r *Rule, patterns ruletext.Patterns) {
 		return
 	}
 	_, contentType := r.contentType()
-	if _, err := patterns.ParseBody(r.Body, contentType); err != nil {
+	body, err := patterns.ParseBody(r.Body, contentType)
+	if err != nil {
 		l.addError(path+".body", err.Error(), "")
 	}
+	l.checkTextSize(path+".body", body.Text)
 }

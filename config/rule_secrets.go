@@ -35,16 +35,8 @@ func (l *loader) warnAboutPossibleMask(path string) {
 }
 
 // reportMask reports a value that was printed as a mask, because applying it would replace the
-// secret. In a replica's own file it causes only a warning, so that the replica still starts.
-func (l *loader) reportMask(path string) {
-	if l.sent {
-		l.addError(path, maskedSecret, "restore the secret")
-	} else {
-		l.warn(path, maskedSecret+"; restore the secret")
-		at, value := l.cfg.sourceOf(path)
-		l.cfg.masks = append(l.cfg.masks, Error{at.place, path, maskQuotedValue(path, value), maskedSecret, "restore the secret", at.order})
-	}
-}
+// secret.
+func (l *loader) reportMask(path string) { l.refuseChange(path, maskedSecret, "restore the secret") }
 
 // checkMaskedValues reports the masks in a map of headers or attributes.
 func (l *loader) checkMaskedValues(path string, values map[string]string) {

@@ -60,5 +60,13 @@ func (l *loader) checkRuleValues(path string, r *Rule, patterns ruletext.Pattern
 		if err != nil && !l.hasError(v.path(path)) {
 			l.addError(v.path(path), err.Error(), "")
 		}
+		l.checkTextSize(v.path(path), text)
+	}
+}
+
+// checkTextSize reports a value with too many captures and variables.
+func (l *loader) checkTextSize(path string, text ruletext.Text) {
+	if err := text.CheckSize(); err != nil {
+		l.refuseChange(path, err.Error(), "remove some, or write $$ for a literal dollar sign")
 	}
 }

@@ -16,7 +16,7 @@ import (
 // cluster. prune means that omitted settings are reset. Then no key may be unknown, because it could
 // be a setting that the author wants to keep.
 func (c *Config) CheckChange(prune bool) error {
-	errs := Errors{File: c.file, List: slices.Clone(c.masks)}
+	errs := Errors{File: c.file, List: slices.Clone(c.refusals)}
 	if prune {
 		errs.List = append(errs.List, c.unknownKeys...)
 	}

@@ -27,6 +27,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkUpstream()
 	l.checkSites()
 	l.checkRules()
+	l.checkWaitWorker("shared.wait_worker", l.cfg.Shared.WaitWorker)
 	l.checkApplications()
 	l.checkTeams()
 	l.checkWorkers()
@@ -87,6 +88,18 @@ func (l *loader) addError(path, rule, advice string) {
 		at, value := l.cfg.sourceOf(path)
 		l.fail(at, path, value, rule, advice)
 	}
+}
+
+// refuseChange reports a shared setting that must not be applied to a cluster. In a replica's own file it
+// causes only a warning, so that the replica still starts.
+func (l *loader) refuseChange(path, rule, advice string) {
+	if l.sent {
+		l.addError(path, rule, advice)
+		return
+	}
+	l.warn(path, rule+"; "+advice)
+	at, value := l.cfg.sourceOf(path)
+	l.cfg.refusals = append(l.cfg.refusals, Error{at.place, path, maskQuotedValue(path, value), rule, advice, at.order})
 }
 
 // warn adds a warning about the key at path.

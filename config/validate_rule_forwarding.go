@@ -34,7 +34,7 @@ func (l *loader) checkHeaderEdit(path string, edit HeaderEdit, changes *HeaderCh
 	sameName := func(name string) bool { return coversHeader(name, edit.Name) }
 	if err := checkHeaderName(ruletext.Edit, edit.Name, checkName); err != nil {
 		l.addError(path+".name", err.Error(), "")
-	} else if slices.ContainsFunc(slices.AppendSeq(slices.Clone(changes.Remove), maps.Keys(changes.Set)), sameName) {
+	} else if !changes.areTooMany() && slices.ContainsFunc(slices.AppendSeq(slices.Clone(changes.Remove), maps.Keys(changes.Set)), sameName) {
 		l.addError(path+".name", "is also listed under set or remove, which leaves nothing to edit", "")
 	}
 	if edit.Regex == "" {

@@ -130,9 +130,20 @@ func checkHeaderName(change, name string, check func(change, name string) error)
 	return ruletext.CheckHeaderWildcard(change, name, check)
 }
 
+// maxHeaderChanges limits the changes of one rule to one header section, because a request compares each with its
+// headers and with the changes of other rules.
+const maxHeaderChanges = 1000
+
+func (c *HeaderChanges) areTooMany() bool {
+	return len(c.Set)+len(c.Add)+len(c.Remove)+len(c.Edit) > maxHeaderChanges
+}
+
 // checkHeaders rejects headers that rules must not change, and headers that are listed twice,
 // ignoring case.
 func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, name string) error) {
+	if c.areTooMany() {
+		l.refuseChange(path, "must have at most "+strconv.Itoa(maxHeaderChanges)+" items", "to remove many headers, use a pattern such as X-Debug-*")
+	}
 	set := map[string]bool{}
 	check := func(at, change, name string) {
 		again := set[strings.ToLower(name)]

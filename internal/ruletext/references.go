@@ -11,9 +11,24 @@ import (
 func (patterns Patterns) ParseText(s string) (Text, error) {
 	t, err := parseText(s, patterns.parseTextReference)
 	if len(t.References()) > maxReferences {
-		return nil, fmt.Errorf("must contain at most %d captures and variables", maxReferences)
+		return nil, errTooManyReferences
 	}
 	return t, err
+}
+
+// CheckSize returns an error if t has too many captures and variables. ParseText counts only the References, because
+// a stored rule can have any number of other variables.
+func (t Text) CheckSize() error {
+	count := 0
+	for _, p := range t {
+		if p.value != none {
+			count++
+		}
+	}
+	if count > maxReferences {
+		return errTooManyReferences
+	}
+	return nil
 }
 
 // parseTextReference parses the variable or capture at the start of s, and returns its length.

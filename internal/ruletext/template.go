@@ -57,8 +57,10 @@ type Part struct {
 	Group   int // for a capture: the number of the group
 }
 
-// maxReferences is the maximum number of variables and captures in a Template.
+// maxReferences is the maximum number of variables and captures in a Template or Text.
 const maxReferences = 32
+
+var errTooManyReferences = fmt.Errorf("must contain at most %d captures and variables", maxReferences)
 
 var templateVariables = map[string]Source{"scheme": FromScheme, "host": FromHost, "query": FromQuery}
 
@@ -79,7 +81,7 @@ func (patterns Patterns) ParseTemplate(s string) (t Template, err error) {
 				return nil, err
 			}
 			if references++; references > maxReferences {
-				return nil, fmt.Errorf("must contain at most %d captures and variables", maxReferences)
+				return nil, errTooManyReferences
 			}
 			s = s[len(p.Text):]
 		}

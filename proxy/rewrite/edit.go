@@ -10,25 +10,14 @@ import (
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
-// withEdits compiles edits and adds them to the changes. Like compileChanges, it skips invalid ones.
-func (all Headers) withEdits(edits []fsm.HeaderEdit, check func(change, name string) error) Headers {
-	for _, e := range edits {
-		pattern, err := ruletext.CompilePattern(e.Regex)
-		if err != nil || check(ruletext.Edit, e.Name) != nil {
-			continue
-		}
-		edit, err := ruletext.ParseHeaderEdit(pattern, e.Replacement, e.All)
-		if err != nil {
-			continue
-		}
-		h := all.find(e.Name)
-		if h == nil {
-			h = &Header{Name: e.Name}
-			all = append(all, h)
-		}
-		h.edits = append(h.edits, edit)
+// compileEdit returns nil for an invalid edit.
+func compileEdit(e fsm.HeaderEdit) *ruletext.HeaderEdit {
+	pattern, err := ruletext.CompilePattern(e.Regex)
+	if err != nil {
+		return nil
 	}
-	return all
+	edit, _ := ruletext.ParseHeaderEdit(pattern, e.Replacement, e.All)
+	return edit
 }
 
 func (all Headers) hasEdits() bool {

@@ -67,15 +67,20 @@ func ForService(set []fsm.Header, patterns ruletext.Patterns) Headers {
 }
 
 func compileChanges(c *fsm.HeaderChanges, patterns ruletext.Patterns, check func(change, name string) error) (all Headers) {
+	byName := map[string]*Header{} // a stored rule can have 100,000 names
+	headerNamed := func(name string) *Header {
+		key := fsm.Lower(name)
+		if byName[key] == nil {
+			byName[key] = &Header{Name: name, isLink: ruletext.IsLinkHeader(name)}
+			all = append(all, byName[key])
+		}
+		return byName[key]
+	}
 	change := func(how, name string, values ...fsm.Header) {
 		if check(how, name) != nil {
 			return
 		}
-		at := all.find(name)
-		if at == nil {
-			at = &Header{Name: name, isLink: ruletext.IsLinkHeader(name)}
-			all = append(all, at)
-		}
+		at := headerNamed(name)
 		at.Drop = at.Drop || how != ruletext.Add
 		// An earlier release can have stored a pattern that is not allowed, or one outside remove. It
 		// remains a literal name.
@@ -95,7 +100,13 @@ func compileChanges(c *fsm.HeaderChanges, patterns ruletext.Patterns, check func
 	for _, h := range c.Add {
 		change(ruletext.Add, h.Name, h)
 	}
-	return all.withEdits(c.Edit, check)
+	for _, e := range c.Edit {
+		if edit := compileEdit(e); edit != nil && check(ruletext.Edit, e.Name) == nil {
+			at := headerNamed(e.Name)
+			at.edits = append(at.edits, edit)
+		}
+	}
+	return all
 }
 
 func (all Headers) find(name string) *Header {
