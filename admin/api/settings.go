@@ -56,6 +56,10 @@ type SharedKey struct {
 	// Files maps the name of each replica whose configuration file has a different value to a
 	// description of the difference.
 	Files map[string]string `json:"files,omitempty"`
+
+	// UnchangedSince is the earliest log index at which this replica knows the setting to have had its current
+	// secrets. It is set only with Secrets, for the console.
+	UnchangedSince uint64 `json:"-"`
 }
 
 // SettingsHistory is the response to GET /api/v1/settings/history.

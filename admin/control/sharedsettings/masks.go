@@ -59,33 +59,29 @@ func checkMasks(now, next *fsm.Settings) error {
 		}
 		for _, v := range h.values {
 			if v.isAsterisk && losesSecret[v.name] {
-				return maskError(h, v, "is the mask of a secret that this change would remove; "+
-					"restore the secret, or for a literal *, first remove the secret in a separate change")
+				err := fmt.Errorf("%s: the * in %s is the mask of a secret that this change would remove; "+
+					"restore the secret, or for a literal *, first remove the secret in a separate change", h.key, v.name)
+				return endpoint.WithCode(api.InvalidRequestError{Field: h.key, Err: err}, endpoint.MaskedSecret)
 			}
 		}
 	}
 	return nil
 }
 
-// checkArchivedMasks returns an error if a state from the history has an asterisk that can be a mask.
-func checkArchivedMasks(then *fsm.State) error {
+// checkArchivedMasks returns an error if settings from the history have an asterisk that can be a mask.
+func checkArchivedMasks(schema uint16, then *fsm.Settings) error {
 	const firstWithAllMasks = 8 // package config refuses the masks of earlier schema versions
-	if then.Schema() < firstWithAllMasks {
+	if schema < firstWithAllMasks {
 		return nil
 	}
-	for _, h := range secretHolders(then.Settings()) {
+	for _, h := range secretHolders(then) {
 		for _, v := range h.values {
 			if v.isAsterisk && (v.name == queryPatternName || fsm.IsSecretName(v.name)) {
-				return maskError(h, v, "can be the mask of a secret that this replica no longer knows")
+				return forgottenSecretError(h.key)
 			}
 		}
 	}
 	return nil
-}
-
-func maskError(h secretHolder, v secretValue, problem string) error {
-	invalid := api.InvalidRequestError{Field: h.key, Err: fmt.Errorf("%s: the * in %s %s", h.key, v.name, problem)}
-	return endpoint.WithCode(invalid, endpoint.MaskedSecret)
 }
 
 func secretHolders(s *fsm.Settings) (holders []secretHolder) {

@@ -38,7 +38,7 @@ func TestPrintedMaskNeverReplacesItsSecret(t *testing.T) {
 		var recent Recent
 		recent.Note(raftnode.Applied{Index: 5, State: s}, true)
 		for _, isKnown := range []bool{false, true} {
-			text, err := recent.RevertText(s.Redacted(), s.Settings(), 1, func(_, _ uint64) bool { return isKnown })
+			text, err := recent.RevertText(s.Redacted(), s.Settings(), 1, unchangedIf(isKnown))
 			isRefused := endpoint.CodeOf(err) == endpoint.MaskedSecret
 			if isRefused == isKnown || strings.Contains(string(text), "hush") != isKnown {
 				t.Errorf("%s: known secret %t: the revert returns %v", section, isKnown, err)

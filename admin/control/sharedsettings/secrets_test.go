@@ -88,7 +88,7 @@ func TestReleasedArchiveContinuesAcrossFinalization(t *testing.T) {
 		for _, from := range []*fsm.State{old, archived} {
 			var recent Recent
 			recent.Note(raftnode.Applied{Index: 2, State: live}, true)
-			text := revertText(t, &recent, from, 1, func(_, _ uint64) bool { return true })
+			text := revertText(t, &recent, from, 1, unchangedIf(true))
 			reverted, _, err := new(Bodies).Merge(text, live.Settings(), false)
 			if err != nil || len(reverted.ChangedKeys(live.Settings())) > 0 {
 				t.Errorf("after %v, a revert to schema version %d loses secrets", c.Op, from.Schema())
@@ -152,7 +152,8 @@ func TestPrintedSettingsWithoutSecretsCanBeApplied(t *testing.T) {
 }
 
 func TestRefusedRevertQuotesNoSecret(t *testing.T) {
-	_, err := loadBody(revertText(t, new(Recent), archivedRedirect(t, "/?token=t&sig=hush"), 1, nil))
+	then := archivedRedirect(t, "/?token=t&sig=hush")
+	_, err := new(Recent).RevertText(then, then.Settings(), 1, nil)
 	if err == nil || strings.Contains(err.Error(), "hush") {
 		t.Errorf("got %v", err)
 	}

@@ -17,6 +17,9 @@ type Recent struct {
 	versions []settingsVersion // oldest first; the settings had the first one already before its index
 	current  *fsm.Settings     // those of the last version
 	noted    uint64            // index of the last state that Note has seen
+
+	started uint64            // index of the first state after the last jump in the log
+	changed map[string]uint64 // index of the last change since then, by key
 }
 
 // A settingsVersion holds settings as a log entry, because decoded rules take about 20 times the memory.
@@ -49,10 +52,26 @@ func (r *Recent) Note(a raftnode.Applied, reset bool) {
 	r.noted = a.Index
 	if n := len(r.versions); reset || n == 0 {
 		r.versions = []settingsVersion{newSettingsVersion(a)}
+		r.started = a.Index
+		r.changed = map[string]uint64{}
 	} else if r.current != a.State.Settings() {
 		r.versions = append(slices.Clone(r.versions[max(0, n+1-maxRecentSettings):]), newSettingsVersion(a))
+		for _, key := range r.current.ChangedKeys(a.State.Settings()) {
+			r.changed[key] = a.Index
+		}
 	}
 	r.current = a.State.Settings()
+}
+
+// UnchangedSince returns the earliest index at which a setting is known to have had the value that it has in now,
+// including its secrets.
+func (r *Recent) UnchangedSince(key string, now raftnode.Applied) uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.current == nil || slices.Contains(r.current.ChangedKeys(now.State.Settings()), key) {
+		return now.Index
+	}
+	return max(r.started, r.changed[key])
 }
 
 // At returns the settings at an index, or nil if they are not known.

@@ -19,21 +19,37 @@ func (l *Log) HistoryStart() *api.Moment {
 	return &api.Moment{At: strconv.FormatUint(index, 10), Index: index, Time: since}
 }
 
-// KeepsSettings reports whether the archive proves that no entry with after < index <= to changed
-// the shared settings. It examines the commands, because an entry that was backfilled from the Raft
-// log has no event for a change of secrets alone.
-func (l *Log) KeepsSettings(after, to uint64) bool {
+// SettingsAfter returns the masked settings after each change with after < index <= to, oldest first. then is the
+// archived state at after. The boolean result is false if the archive has a gap, or if the recorded description of a
+// change names more than the masked settings show: that is a changed secret.
+func (l *Log) SettingsAfter(then *fsm.State, after, to uint64) (versions []*fsm.Settings, ok bool) {
 	r, err := archive.OpenReader(l.archive.dir) // a long search must not block the cached reader
 	if err != nil {
-		return false
+		return nil, false
 	}
+	replay := fsm.NewReplay(then)
 	for rec, err := range r.Records(after+1, to) {
-		if err != nil || rec.Previous > after || slices.ContainsFunc(rec.Entry.Commands, hasSettings) {
-			return false
+		if err != nil || rec.Previous > after {
+			return nil, false
+		}
+		_, results, err := replay.Next(rec.Entry)
+		if err != nil {
+			return nil, false
+		}
+		for i, c := range rec.Entry.Commands {
+			if !hasSettings(c) {
+				continue
+			}
+			// An entry that was backfilled from the Raft log has no event for a change of secrets alone.
+			recorded := rec.Results[i].Events
+			if c.Op != fsm.OpSettings || len(recorded) == 0 || !slices.Equal(recorded, results[i].Events) {
+				return nil, false
+			}
+			versions = append(versions, c.Settings)
 		}
 		after = rec.Index
 	}
-	return after == to
+	return versions, after == to
 }
 
 func hasSettings(c fsm.Command) bool { return c.Settings != nil }

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-func TestKeepsSettingsOnlyWithoutSettingsCommandsAndGaps(t *testing.T) {
+func TestSettingsAfterFailsAtGapsAndUnexplainedCommands(t *testing.T) {
 	w := historytest.New(t)
 	w.Add(2, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"))
 	w.Add(4, "20:00:01", historytest.Load("w1", 90))
@@ -20,7 +20,7 @@ func TestKeepsSettingsOnlyWithoutSettingsCommandsAndGaps(t *testing.T) {
 	w.Add(8, "20:00:05", historytest.Load("w1", 60))
 	l := New(w.Close(), "lb1", slog.New(slog.DiscardHandler))
 	for between, want := range map[[2]uint64]bool{{2, 4}: true, {2, 5}: false, {5, 6}: true, {5, 7}: false, {5, 8}: false, {7, 9}: false} {
-		if l.KeepsSettings(between[0], between[1]) != want {
+		if _, ok := l.SettingsAfter(fsm.New(), between[0], between[1]); ok != want {
 			t.Errorf("%v: want %t", between, want)
 		}
 	}
@@ -58,6 +58,7 @@ func TestCachesSeeFetchedEntries(t *testing.T) {
 
 func TestMissingArchiveProvesNothing(t *testing.T) {
 	l := New(t.TempDir(), "lb1", slog.New(slog.DiscardHandler))
-	wantEqual(t, "keeps the settings", l.KeepsSettings(1, 2), false)
+	_, ok := l.SettingsAfter(fsm.New(), 1, 2)
+	wantEqual(t, "knows the settings", ok, false)
 	wantEqual(t, "has earlier entries", l.archive.startsBefore(5), false)
 }

@@ -18,6 +18,11 @@ func (s *Server) handleSettings(at string, d fsm.Disclosure) (api.SharedKeys, er
 	}
 	now := s.replica.State()
 	out := api.SharedKeys{Index: now.Index, Keys: s.settingsCache.Get(now.State, d)}
+	for i, k := range out.Keys {
+		if k.Secrets {
+			out.Keys[i].UnchangedSince = s.recentSettings.UnchangedSince(k.Key, now)
+		}
+	}
 	for _, m := range s.replica.Members() {
 		differ := m.Report.Shared
 		if m.Self {

@@ -83,7 +83,7 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 	if was != is && was > 0 {
 		warnings = append(slices.Clip(warnings), fmt.Sprintf("a revert does not change shared.voters, which was %d and stays %d", was, is))
 	}
-	text, err = s.recentSettings.RevertText(then.State, s.replica.State().State.Settings(), then.Index, s.eventLog.KeepsSettings)
+	text, err = s.recentSettings.RevertText(then.State, s.replica.State().State.Settings(), then.Index, s.eventLog.SettingsAfter)
 	return text, warnings, err
 }
 
