@@ -25,6 +25,9 @@ func (p *Proxy) Details(q counters.Query) counters.Replica {
 			s := conns.Stats()
 			w.Busy, w.Waiting = w.Busy+s.Open-s.Idle, w.Waiting+s.Waiting
 		})
+		if t.node.Record().Config.IsTCP() { // its connections bypass the pools
+			w.Busy = int(t.node.InFlight())
+		}
 		c.Worker = w
 	}
 	if q != (counters.Query{}) {
