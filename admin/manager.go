@@ -175,9 +175,12 @@ func isBrowser(r *http.Request) bool {
 	return r.Header.Get("Sec-Fetch-Mode") == "navigate" || r.Header.Get("Upgrade-Insecure-Requests") == "1"
 }
 
+// managerStyleHash allows the style element in manager.html.
+const managerStyleHash = "sha256-O2y51FydzZnJuEDqOBBGHBr7n/L0069YYWjyvDoRohQ="
+
 // setSecurityHeaders forbids scripts, external resources, framing, caching and the Referer header.
 func (m *manager) setSecurityHeaders(h http.Header) {
-	h.Set("Content-Security-Policy", "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
+	h.Set("Content-Security-Policy", "default-src 'none'; style-src '"+managerStyleHash+"'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")
 	h.Set("Referrer-Policy", "no-referrer") // the URL contains the nonce

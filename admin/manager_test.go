@@ -218,7 +218,7 @@ func TestManagerHeaders(t *testing.T) {
 	url := newFakeCluster(t).startManager(t, nil)
 	a := get(t, url)
 	policy := a.header.Get("Content-Security-Policy")
-	wantEqual(t, "the policy", policy, "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
+	wantEqual(t, "the policy", policy, "default-src 'none'; style-src '"+managerStyleHash+"'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 	for name, want := range map[string]string{
 		"Content-Type": "text/html; charset=utf-8", "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
 		"X-Frame-Options": "DENY", "Cache-Control": "no-store",
