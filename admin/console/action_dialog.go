@@ -163,16 +163,15 @@ func (a *actionDialog) setWorkerStage() {
 	hold := a.Now.Hold
 	a.Stage = "ask"
 	changesDefinition := a.Do == "add" || a.Do == "remove" || a.Do == "weight"
-	isReleased := hold == nil && (a.Done || a.Also == nil)
 	switch {
-	case a.Done && changesDefinition:
+	case a.Done && (changesDefinition || (a.Do == "release" && hold == nil)):
 		a.Stage = "done"
 	case (a.Do == "remove" || a.Do == "weight") && a.Known == nil:
 		a.Stage = "nobody"
 	case a.Do == "add", a.Do == "remove": // these actions keep the confirmation stage, "ask"
 	case a.Worker != "" && a.Known == nil && hold == nil:
 		a.Stage = "nobody"
-	case a.Do == "release" && isReleased:
+	case a.Do == "release" && hold == nil && a.Also == nil:
 		a.Stage = "done"
 	case hold != nil && hold.Mode == a.Do:
 		a.Stage = "running"

@@ -10,9 +10,11 @@ document.body.append(actDialog)
 let actAddress = '' // URL of the dialog's page; empty while it is closed
 let actNew = false // the page has not loaded yet
 let actStream = null
+let focusOpener = () => {} // returns the focus to the button that has opened the dialog
 
 // openDialog shows the page at the given URL in the dialog.
 function openDialog(address) {
+  if (!actDialog.open) focusOpener = rememberFocus()
   actAddress = address
   actNew = true
   followDialog()
@@ -24,6 +26,7 @@ function closeDialog() {
   actDialog.close()
   actAddress = ''
   followDialog()
+  focusOpener()
 }
 
 // dismissDialog closes the dialog, unless the user wants to keep an edited value.
@@ -36,7 +39,16 @@ function dismissDialog() {
 // the form is inside it. Call it before submitting, because a live update can remove the form
 // before the response arrives.
 function placeOf(form) {
-  return form.closest('dialog') ? openDialog : address => location.assign(address)
+  if (form.closest('dialog')) return openDialog
+  return address => {
+    removeEventListener('beforeunload', keepTypedText)
+    location.assign(address)
+  }
+}
+
+// keepTypedText makes the browser ask before it leaves a page with a form that has not been submitted.
+function keepTypedText(e) {
+  if (document.querySelector(':is(main, dialog[open]) form[data-typed]')) e.preventDefault()
 }
 
 // followDialog keeps the dialog up to date while it is visible.
@@ -61,9 +73,11 @@ function followDialog() {
     actNew = false
   })
   actStream.addEventListener('open', () => { silent.textContent = '' })
-  actStream.addEventListener('error', () => {
+  actStream.addEventListener('error', async e => {
+    const cause = await isSignedOut() ? signInAdvice : `${document.body.dataset.replica} is not responding.`
+    if (e.target !== actStream || e.target.readyState === EventSource.OPEN) return
     if (actNew) actDialog.firstChild.replaceChildren() // the previous page
-    silent.textContent = `${document.body.dataset.replica} is not responding. Any drain or hold that you have already started stays in effect.`
+    silent.textContent = `${cause} Any drain or hold that you have already started stays in effect.`
     if (!actDialog.open) actDialog.showModal()
   })
 }
@@ -140,6 +154,11 @@ function shellArguments(pairs) {
   return words.map(word => ' ' + shellWord(word)).join('')
 }
 
+// filledFields returns the fields that match a selector and are neither empty nor unchecked.
+function filledFields(form, selector) {
+  return [...form.querySelectorAll(selector)].filter(field => field.type === 'checkbox' ? field.checked : field.value)
+}
+
 // fieldValue returns the value of a field: a string, a boolean, a number or a list.
 function fieldValue(field) {
   if (field.dataset.body === 'boolean') return field.value === 'true'
@@ -156,9 +175,9 @@ function bodyValue(field) {
 
 // showCommand updates the equivalent command with the user's input.
 function showCommand(form) {
-  const typed = [...form.querySelectorAll('[data-flag]')].filter(field => field.value)
+  const words = field => field.type === 'checkbox' ? [field.dataset.flag] : [field.dataset.flag, fieldValue(field) + (field.dataset.unit ?? '')]
   const flags = form.querySelector('.flags')
-  if (flags) flags.textContent = shellArguments(typed.map(field => [field.dataset.flag, fieldValue(field) + (field.dataset.unit ?? '')]))
+  if (flags) flags.textContent = shellArguments(filledFields(form, '[data-flag]').map(words))
 }
 
 document.addEventListener('click', e => {
@@ -184,6 +203,7 @@ document.addEventListener('input', e => {
   const form = e.target.form
   if (!form?.querySelector('.command')) return
   e.target.removeAttribute('aria-invalid')
+  form.dataset.typed = ''
   if ('merge' in e.target.dataset) form.dataset.edited = ''
   for (const wrong of form.querySelectorAll('[role=alert]')) wrong.textContent = '' // the error referred to the old input
   showCommand(form)
@@ -196,7 +216,7 @@ document.addEventListener('submit', async e => {
   if (form.ariaBusy) return
   const open = placeOf(form)
   if (!await currentForm(form)) return
-  const wish = [...form.querySelectorAll('[data-body]')].filter(field => field.value).map(field => [field.name, bodyValue(field)])
+  const wish = filledFields(form, '[data-body]').map(field => [field.name, bodyValue(field)])
   const { error } = await sendChange(form, form.dataset.send, JSON.stringify(Object.fromEntries(wish)))
   if (error) {
     showError(form, error)
@@ -214,6 +234,7 @@ document.addEventListener('keydown', e => {
 })
 actDialog.addEventListener('cancel', closeDialog)
 document.addEventListener('visibilitychange', followDialog)
+addEventListener('beforeunload', keepTypedText)
 
 const actForm = document.getElementById('act-form') // the page can also be opened outside a dialog
 if (actForm) startPage(actForm.parentElement)

@@ -23,7 +23,6 @@ type applicationPage struct {
 	Outcomes []outcomeRow
 	Source   *failuresource.Source // where most failures come from, if the user may see that
 	Rollouts []api.Rollout         // empty in a historical view
-	Waiting  int                   // the requests that wait for a worker
 	Queues   []overload.Usage      // one for each item of shared.applications with a limit
 	Charts   *charts               // nil in a historical view
 	Workers  []applicationWorker
@@ -66,11 +65,6 @@ func (c *Console) loadApplication(q *request) (any, error) {
 			isOtherHost := id.Host != "" && u.Alias != "" && u.Alias != query.Host
 			return !p.hasContext(u.Context) || isOtherHost
 		})
-		for _, w := range q.Status().Waiting {
-			if p.hasContext(w.Context) && (id.Host == "" || w.Host == query.Host) {
-				p.Waiting += w.Requests
-			}
-		}
 	}
 	var all []applicationWorker
 	for _, row := range q.workerRows(&list) {

@@ -37,15 +37,23 @@ func (s appState) Class() string {
 // A verdict is what the status says about an application that is not fine.
 type verdict struct {
 	api.FailingApplication
-	level errorrate.Level
+	level   errorrate.Level // Fine if its requests only wait
+	waiting int             // the requests that wait for a worker
 }
 
-func verdictsOf(sums api.WorkerSums) (list []verdict) {
-	for _, f := range sums.Failing {
-		list = append(list, verdict{f, errorrate.Failing})
+func verdictsOf(s *api.Status) (list []verdict) {
+	for _, f := range s.Workers.Failing {
+		list = append(list, verdict{FailingApplication: f, level: errorrate.Failing})
 	}
-	for _, f := range sums.Affected {
-		list = append(list, verdict{f, errorrate.Affected})
+	for _, f := range s.Workers.Affected {
+		list = append(list, verdict{FailingApplication: f, level: errorrate.Affected})
+	}
+	for _, w := range s.Waiting {
+		if i := slices.IndexFunc(list, func(v verdict) bool { return v.Host == w.Host && v.Context == w.Context }); i >= 0 {
+			list[i].waiting = w.Requests
+		} else {
+			list = append(list, verdict{Host: w.Host, Context: w.Context, level: errorrate.Fine, waiting: w.Requests})
+		}
 	}
 	return list
 }
@@ -69,11 +77,14 @@ func (a *application) assess(list *api.Workers, recent *api.RecentTraffic, faili
 	a.notes = a.workerNotes()
 	if f := cmp.Or(failing[a.Host+a.Path], failing[a.Path]); f != nil {
 		concernsWholeHost := f.Host == a.Host && len(f.Workers) == 0
-		if concernsWholeHost || a.sharesErrorsOf(f.Workers) {
+		if f.level != errorrate.Fine && (concernsWholeHost || a.sharesErrorsOf(f.Workers)) {
 			a.failing = f
 		}
+		if f.Host == a.Host {
+			a.Waiting = f.waiting
+		}
 	}
-	isDown := false
+	isDown := a.hasVanished && a.failing == nil
 	if u := a.Unavailable; u != nil {
 		noWorkerServes := a.Takes == 0 && u.Replica == ""
 		isDown = noWorkerServes || !u.Partial
@@ -194,6 +205,12 @@ func (a *application) Reason() string {
 	if a.Outage != nil {
 		parts = append(parts, a.Outage.Why)
 	}
+	if a.hasVanished && a.State == appDown {
+		parts = append(parts, "it has left its last worker")
+	}
+	if a.Waiting > 0 {
+		parts = append(parts, formatPlural(a.Waiting, "request waits", "requests wait")+" for a worker")
+	}
 	if a.State != appDown {
 		parts = append(parts, a.describeRequests()...)
 	}
@@ -216,7 +233,7 @@ func (a *application) Reason() string {
 		parts = append(parts, "traffic continues because no other worker is available")
 	case u == nil && a.Takes == 0 && slices.ContainsFunc(a.notes, func(n workerNote) bool { return n.cause == causeWithoutSite }):
 		parts = append(parts, "no request reaches it")
-	case u == nil && a.Takes == 0:
+	case u == nil && a.Takes == 0 && !a.hasVanished && a.Waiting == 0:
 		parts = append(parts, "its clients are served by other workers or by rules")
 	case u != nil && isVacantSite(u):
 		parts = append(parts, u.Why)

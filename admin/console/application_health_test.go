@@ -40,7 +40,7 @@ func TestFailuresAreAttributedToTheirSite(t *testing.T) {
 		"vanished":                   {sites[:1], api.FailingApplication{Context: "/api", Host: "a.example", Cause: outcome.Vanished}, states{"a.example/": appHealthy, "a.example/api": appFailing}},
 		"vanished and back":          {sites[:1], api.FailingApplication{Context: "/", Host: "a.example", Cause: outcome.Vanished}, states{"a.example/": appFailing}},
 	} {
-		all := applicationsOn(groupIntoFleets(c.workers), &api.Workers{Workers: c.workers}, api.RecentTraffic{}, []verdict{{c.failing, errorrate.Failing}})
+		all := applicationsOn(groupIntoFleets(c.workers), &api.Workers{Workers: c.workers}, api.RecentTraffic{}, []verdict{{FailingApplication: c.failing, level: errorrate.Failing}})
 		got := states{}
 		for _, a := range all {
 			got[a.Host+a.Path] = a.State
@@ -60,7 +60,7 @@ func TestOnlySiteAtAPathHasAllOfItsTraffic(t *testing.T) {
 func TestReasonOfAnOutageMentionsNeitherErrorsNorALastResort(t *testing.T) {
 	a := application{State: appDegraded, notes: []workerNote{{route: "w1", cause: "ejected", lastResort: true}}}
 	wantEqual(t, "degraded", a.Reason(), "w1 is ejected; traffic continues because no other worker is available")
-	a.State, a.Unavailable, a.failing = appDown, &api.Unavailable{}, &verdict{api.FailingApplication{Requests: 10, Errors: 10}, errorrate.Failing}
+	a.State, a.Unavailable, a.failing = appDown, &api.Unavailable{}, &verdict{FailingApplication: api.FailingApplication{Requests: 10, Errors: 10}, level: errorrate.Failing}
 	wantEqual(t, "down", a.Reason(), "w1 is ejected")
 }
 

@@ -44,11 +44,13 @@ type application struct {
 	Outage      *api.Outage      // set if the application has lost its last worker
 	Shortage    *api.Shortage    // set if it has fewer workers than min_workers
 	Unavailable *api.Unavailable // set if some or all of its clients are not served
+	Waiting     int              // the requests that wait for a worker
 
-	failing *verdict // set if the status reports the application as failing or affected
-	notes   []workerNote
-	key     appKey
-	cells   []fleetCell
+	hasVanished bool     // it has left its last worker gracefully, but still has clients
+	failing     *verdict // set if the status reports the application as failing or affected
+	notes       []workerNote
+	key         appKey
+	cells       []fleetCell
 }
 
 // fleetCell is the status of an application on a fleet.
@@ -111,14 +113,14 @@ func (c *Console) loadApplications(q *request) (any, error) {
 	}
 	fleets := groupIntoFleets(list.Workers)
 	all := applicationsOn(fleets, &list, q.Recent(), q.failing())
-	paths := func(yield func(string) bool) {
+	contexts := func(yield func(*api.Context) bool) {
 		for _, a := range all {
-			if !yield(a.Path) {
+			if !yield(a.Context) {
 				return
 			}
 		}
 	}
-	p := &applicationsPage{List: list, Total: len(all), Search: parseSearch(q.URL.Query().Get("q"), paths)}
+	p := &applicationsPage{List: list, Total: len(all), Search: parseSearch(q.URL.Query().Get("q"), contexts)}
 	all = slices.DeleteFunc(all, func(a *application) bool {
 		return p.Search.Text != "" && !p.Search.matchesApp(a.Context) && !p.Search.matchesHost(a.Context, nil)
 	})
@@ -186,8 +188,8 @@ func applicationsOn(fleets []*fleet, list *api.Workers, recent api.RecentTraffic
 	all = withShortages(withVacantSites(all, list), list)
 	for _, f := range failing {
 		isListed := func(a *application) bool { return a.Path == f.Context && a.Host == f.Host }
-		if f.Cause == outcome.Vanished && !slices.ContainsFunc(all, isListed) {
-			all = append(all, &application{Context: &api.Context{Path: f.Context, Host: f.Host, Aliases: textfmt.NonEmpty(f.Host)}})
+		if (f.Cause == outcome.Vanished || f.waiting > 0) && !slices.ContainsFunc(all, isListed) {
+			all = append(all, &application{Context: &api.Context{Path: f.Context, Host: f.Host, Aliases: textfmt.NonEmpty(f.Host)}, hasVanished: true})
 			oneVHost = false
 		}
 	}

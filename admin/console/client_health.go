@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/problem"
-	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // maxGridTiles is the number of applications that the overview shows.
@@ -93,11 +92,11 @@ func newClientHealth(apps []*application, recent api.Rate) clientHealth {
 }
 
 // addProblems corrects the headline for the problems that no listed application shows, such as an expired
-// certificate or an application that has vanished.
+// certificate.
 func (h *clientHealth) addProblems(problems []api.Problem) {
 	var unlisted []string
 	for _, p := range problems {
-		isListed := h.Colour == "bad" && p.Context != "" && p.Cause != outcome.Vanished.String()
+		isListed := h.Colour == "bad" && p.Context != ""
 		if problem.For(p.Code, p.Cause).FailsClients() && !isListed {
 			unlisted = append(unlisted, p.Brief())
 		}

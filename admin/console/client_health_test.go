@@ -47,10 +47,10 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		recent := api.RecentTraffic{Applications: map[string]api.RecentRate{"/shop": {Rate: rate, Failing: []string{"app-1"}}}}
 		var failing []verdict
 		if c.name == "many errors" {
-			failing = []verdict{{api.FailingApplication{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}}, errorrate.Failing}}
+			failing = []verdict{{FailingApplication: api.FailingApplication{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}}, level: errorrate.Failing}}
 		}
 		if c.name == "affected" {
-			failing = verdictsOf(api.WorkerSums{Affected: []api.FailingApplication{{Context: "/shop", Requests: 100, Errors: 61, Cause: outcome.Abandoned}}})
+			failing = verdictsOf(&api.Status{Workers: api.WorkerSums{Affected: []api.FailingApplication{{Context: "/shop", Requests: 100, Errors: 61, Cause: outcome.Abandoned}}}})
 		}
 		h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent, failing), rate)
 		if got := strings.TrimSpace(h.Colour + " " + h.Word + ": " + h.Rest); got != c.headline || h.Grid[0].Reason() != c.reason {
@@ -186,7 +186,7 @@ func TestHeadlineAddsOnlyProblemsThatItDoesNotShowYet(t *testing.T) {
 		{"bad", api.Problem{Code: "no_usable_worker", Context: "/shop"}, "Rest."},
 		{"some", api.Problem{Code: "no_usable_worker", Context: "/shop"}, "Problem. Rest."},
 		{"bad", api.Problem{Code: "clients_refused"}, "Problem. Rest."},
-		{"bad", api.Problem{Code: "application_failing", Context: "/shop", Cause: "vanished"}, "Problem. Rest."},
+		{"bad", api.Problem{Code: "application_failing", Context: "/shop", Cause: "vanished"}, "Rest."},
 	} {
 		h := clientHealth{Colour: c.colour, Rest: "Rest.", Total: 1}
 		c.problem.Summary = "Problem"

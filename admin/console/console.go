@@ -299,6 +299,14 @@ func (c *Console) renderTemplate(q *request, page, part string) ([]byte, error) 
 	return b.Bytes(), err
 }
 
+// viewedStatus returns the status at the point in time being viewed.
+func (q *request) viewedStatus() (api.Status, error) {
+	if q.At != "" {
+		return q.StatusAt(q.At)
+	}
+	return q.Status(), nil
+}
+
 // Menu returns the pages of the navigation menu.
 func (q *request) Menu() []page { return q.menu }
 

@@ -8,7 +8,8 @@
 async function currentForm(form) {
   const page = await whileBusy(form, () => fetchPage(form.getAttribute('action')))
   if (page instanceof Error) {
-    showError(form, { detail: `Nothing was changed, because ${document.body.dataset.replica} could not show the current state: ${page.message}`, hint: 'Try again, or use another replica.' })
+    const hint = await isSignedOut() ? signInAdvice : 'Try again, or use another replica.'
+    showError(form, { detail: `Nothing was changed, because ${document.body.dataset.replica} could not show the current state: ${page.message}`, hint })
     return null
   }
   const current = page.getElementById('act-form')
@@ -42,9 +43,10 @@ function showConflict(form, current, explanation) {
 // a field with data-merge was based on the old state, so it is shown beside the field instead.
 function switchForm(form, current) {
   form.replaceWith(current)
+  if ('typed' in form.dataset) current.dataset.typed = ''
   for (const typed of form.querySelectorAll('input:not([type=hidden]), select, textarea')) {
     if (!('merge' in typed.dataset)) {
-      if (current.elements[typed.name]) current.elements[typed.name].value = typed.value
+      if (current.elements[typed.name]) Object.assign(current.elements[typed.name], { value: typed.value, checked: typed.checked })
       continue
     }
     const earlier = current.querySelector('.earlier')

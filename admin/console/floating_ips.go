@@ -8,11 +8,10 @@ import (
 
 // loadFloatingIPs returns the floating IP addresses, now or at the time being viewed.
 func (c *Console) loadFloatingIPs(q *request) (any, error) {
+	s, err := q.viewedStatus()
 	if q.At != "" {
-		s, err := c.StatusAt(q.At)
 		return api.FloatingIPs{FloatingIPs: s.FloatingIPs}, err
 	}
-	s := c.Status()
 	list := slices.Clone(s.FloatingIPs) // the status is shared
 	for i := range list {
 		f := &list[i]

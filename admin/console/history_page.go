@@ -28,9 +28,7 @@ func (c *Console) loadHistory(q *request) (any, error) {
 	if p.Past, err = c.History(p.Question); err != nil {
 		return nil, err
 	}
-	if q.At == "" {
-		p.Status = c.Status()
-	} else if p.Status, err = c.StatusAt(q.At); err != nil {
+	if p.Status, err = q.viewedStatus(); err != nil {
 		return nil, err
 	}
 	for _, h := range p.Past.Events {

@@ -2,13 +2,15 @@
 
 const live = ['main', 'state', 'lost'].map(id => document.getElementById(id)) // parts with live updates
 const [main, , lost] = live
+const signedOut = document.getElementById('signed-out')
+const signInAdvice = 'Your token is no longer valid. Reload the page to sign in again.'
 let stream = null
 let silence = 0 // timer that fires when heartbeats stop
 let again = false // the replica may have been upgraded since the last heartbeat
 
 // listen opens the update stream while the page is visible. Historical views have no stream.
 function listen() {
-  const wanted = !document.hidden && !document.body.dataset.at
+  const wanted = !document.hidden && !document.body.dataset.at && signedOut.hidden
   if (stream && (!wanted || stream.readyState === EventSource.CLOSED)) {
     stream.close()
     stream = null
@@ -17,10 +19,31 @@ function listen() {
   if (!wanted) clearTimeout(silence)
   if (stream || !wanted) return
   stream = new EventSource(location.href)
-  stream.addEventListener('error', () => { again = true })
+  stream.addEventListener('error', async () => {
+    again = true
+    if (await isSignedOut()) showSignedOut()
+  })
   stream.addEventListener('beat', beat)
   for (const part of live) stream.addEventListener(part.id, e => renew(part, JSON.parse(e.data)))
   if (lost.hidden) expect()
+}
+
+// isSignedOut reports whether the replica refuses the user's token. It asks the API, which does not make the
+// browser prompt for another.
+async function isSignedOut() {
+  try {
+    const response = await fetch('/api/v1/status', { signal: AbortSignal.timeout(3000) })
+    return response.status === 401 && (await response.json()).code === 'unauthorized'
+  } catch {
+    return false
+  }
+}
+
+// showSignedOut ends the updates, each attempt at which would make the browser prompt for a token.
+function showSignedOut() {
+  signedOut.hidden = false
+  lost.hidden = true
+  listen()
 }
 
 // expect shows the replica as unreachable if its heartbeats, one per second, stop.
@@ -42,9 +65,22 @@ function renew(part, html) {
   next.innerHTML = html
   if (part === lost && part.querySelector('a') && !next.querySelector('a')) return // a restarted replica does not know its peers yet
   showTimes(next)
-  const focused = document.activeElement
+  const restoreFocus = rememberFocus()
   become(part, next)
-  if (document.activeElement === document.body) focused.focus({ preventScroll: true }) // moving a row takes its focus
+  restoreFocus()
+}
+
+// rememberFocus returns a function that gives a lost focus back to the element that has it now. If an update has
+// removed that element, the first of its kind in the same row or section gets the focus.
+function rememberFocus() {
+  const focused = document.activeElement
+  const key = keyOf(focused.parentElement?.closest('[data-key], [id]') ?? main)
+  return () => {
+    if (document.activeElement !== document.body && document.activeElement.checkVisibility()) return
+    const place = main.querySelector(`[data-key="${CSS.escape(key)}"]`) ?? document.getElementById(key) ?? main
+    const target = focused.isConnected ? focused : place.querySelector(focused.localName)
+    target?.focus({ preventScroll: true })
+  }
 }
 
 // become updates an element in place to match another. Unchanged nodes are kept, which preserves

@@ -52,11 +52,9 @@ type replicaRow struct {
 }
 
 func (c *Console) loadOverview(q *request) (any, error) {
-	s, err := c.Status(), error(nil)
-	if q.At != "" {
-		if s, err = c.StatusAt(q.At); err != nil {
-			return nil, err
-		}
+	s, err := q.viewedStatus()
+	if err != nil {
+		return nil, err
 	}
 	const limit = 5
 	lost, held := s.Workers.Trouble, s.Workers.Holds
@@ -66,7 +64,7 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Clients = c.clients.get(&list, q.Recent(), verdictsOf(s.Workers))
+	o.Clients = c.clients.get(&list, q.Recent(), verdictsOf(&s))
 	o.Clients.addProblems(s.Problems)
 	if o.Clients.Colour != "bad" && slices.ContainsFunc(list.Workers, func(w api.Worker) bool { return w.Unobserved && w.Usable }) {
 		o.Clients.health = health{"Unknown", "some", "No replica recorded whether the workers were reachable at that time."}

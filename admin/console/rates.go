@@ -29,12 +29,12 @@ func (q *request) traffic() *api.TrafficHistory {
 // Recent returns the last minute's traffic.
 func (q *request) Recent() api.RecentTraffic { return q.traffic().Recent }
 
-// failing returns the applications that the status reports as failing or affected, or nil in a historical view.
+// failing returns the applications that the status reports as failing, affected or awaited, or nil in a historical view.
 func (q *request) failing() []verdict {
 	if q.At != "" {
 		return nil
 	}
-	return verdictsOf(q.Status().Workers)
+	return verdictsOf(new(q.Status()))
 }
 
 func errorShare(r api.Rate) float64 {

@@ -49,6 +49,12 @@ func (c *Console) loadRequests(q *request) (any, error) {
 	if q.Then != nil && !p.InFlight && !asked.Has("until") {
 		asked.Set("until", q.Then.Time.Format(time.RFC3339))
 	}
+	if site := asked.Get("site"); site != "" { // a link in the ranking, which does not know the application of a path
+		why, err := c.Why(api.WhyRequest{Host: site, Path: asked.Get("path"), Disclosure: q.disclosure()})
+		if err == nil && why.Context != "" {
+			asked.Set("context", site+why.Context)
+		}
+	}
 	command := textfmt.Command("quorate", "requests").Switch("--in-flight", p.InFlight)
 	for _, name := range requestFilters {
 		if value := strings.TrimSpace(asked.Get(name)); value != "" {

@@ -8,20 +8,23 @@ import (
 )
 
 // rolloutsPage is the content of the Rollouts page.
-type rolloutsPage struct {
-	Rollouts     []api.Rollout     `json:"rollouts"`
-	Rolls        []api.Roll        `json:"rolls,omitempty"`
-	LiveVersions []api.LiveVersion `json:"live_versions,omitempty"`
+type rolloutsPage struct{ api.Status }
+
+// RolloutOver returns a rollout that takes precedence over a live version, or nil.
+func (p rolloutsPage) RolloutOver(v api.LiveVersion) *api.Rollout {
+	for i, r := range p.Rollouts {
+		sharesHost := r.Alias == v.Alias || r.Application == v.Application
+		if r.Context == v.Context && r.Balancer == v.Balancer && sharesHost {
+			return &p.Rollouts[i]
+		}
+	}
+	return nil
 }
 
 // loadRollouts returns the rollouts and the rolling deployments, now or at the time being viewed.
 func (c *Console) loadRollouts(q *request) (any, error) {
-	if q.At == "" {
-		s := c.Status()
-		return rolloutsPage{s.Rollouts, s.Rolls, s.LiveVersions}, nil
-	}
-	s, err := c.StatusAt(q.At)
-	return rolloutsPage{s.Rollouts, s.Rolls, s.LiveVersions}, err
+	s, err := q.viewedStatus()
+	return rolloutsPage{s}, err
 }
 
 // RolloutAction returns the action on a rollout, such as "pause", or "" if the dialog has another purpose.

@@ -37,7 +37,11 @@ func (c *Console) loadSettingDialog(q *request) (any, error) {
 		return nil, api.InvalidRequestError{Field: "key", Err: errors.New("unknown shared setting " + v.Get("key"))}
 	}
 	s := &settingDialog{SharedKey: all.Keys[at], Index: all.Index, Done: v.Get("done")}
-	s.Seen = fmt.Sprintf("%x", sha256.Sum256([]byte(s.Value)))
+	if s.Secrets { // equal masks can hide different secrets
+		s.Seen = fmt.Sprint(s.UnchangedSince)
+	} else {
+		s.Seen = fmt.Sprintf("%x", sha256.Sum256([]byte(s.Value)))
+	}
 	switch {
 	case !q.May("admin"):
 		s.Fixed = "Changing a setting requires the admin role, but you have the " + q.Role + " role."
@@ -58,3 +62,14 @@ func (c *Console) settingsChangesAfter(index uint64, d fsm.Disclosure) []api.Set
 
 // TakesWordList reports whether the value is either auto or a list of words, which fits on one line.
 func (s *settingDialog) TakesWordList() bool { return strings.HasPrefix(s.Takes, "auto or list") }
+
+// Example returns an item of a list, or "" for another setting.
+func (s *settingDialog) Example() string { return listExamples[s.Key] }
+
+var listExamples = map[string]string{
+	"shared.applications": "- {context: /shop, health_check: {path: /shop/health}}",
+	"shared.rules":        "- {path_prefix: /admin, allow_clients: [10.0.0.0/8]}",
+	"shared.sites":        "- {hosts: [shop.example], balancer: shop}",
+	"shared.workers":      `- {name: api-1, url: "http://10.0.0.5:9000", contexts: [/api]}`,
+	"shared.zones":        "- {name: east, networks: [10.1.0.0/16]}",
+}

@@ -8,12 +8,18 @@ function sectionOf(form) {
   const names = form.dataset.setting.split('.')
   const { value } = form.elements.value
   if ('list' in form.dataset) {
-    const items = value.trim() ? '\n' + value.replace(/^/gm, '  '.repeat(names.length)) : ' []'
+    const items = value.trim() ? '\n' + withoutHeadings(value, names).replace(/^/gm, '  '.repeat(names.length)) : ' []'
     return names.map((name, i) => '  '.repeat(i) + name + ':').join('\n') + items + '\n'
   }
   const isWordList = 'words' in form.dataset && value.trim() !== 'auto'
   const parsed = isWordList ? value.split(/[\s,"'[\]]+/).filter(Boolean) : value
   return JSON.stringify(names.reduceRight((inner, name) => ({ [name]: inner }), parsed))
+}
+
+// withoutHeadings blanks the lines such as "shared:" and "rules:" with which the manual's examples of a list start.
+function withoutHeadings(value, names) {
+  const heading = new RegExp(`^ *(${names.join('|')}): *(#.*)?$`, 'gm')
+  return value.replace(/^[^]*?(?=^ *-)/m, start => start.replace(heading, ''))
 }
 
 // withEditorLines converts the API's line numbers, which count the lines of the section, to those of

@@ -149,7 +149,7 @@ func TestSiteUnderASharedHostHasItsOwnRow(t *testing.T) {
 	assertPageContains(t, startSites(t, wiki)+"/application?path=p.example/", "<bdi>p.example/wiki</bdi>")
 
 	list := api.Workers{Workers: []api.Worker{home, wiki}}
-	failing := verdictsOf(api.WorkerSums{Failing: []api.FailingApplication{{Host: "p.example", Context: "/wiki", Workers: []string{"wiki-1"}}}})
+	failing := verdictsOf(&api.Status{Workers: api.WorkerSums{Failing: []api.FailingApplication{{Host: "p.example", Context: "/wiki", Workers: []string{"wiki-1"}}}}})
 	states := map[string]appState{}
 	for _, a := range applicationsOn(groupIntoFleets(list.Workers), &list, api.RecentTraffic{}, failing) {
 		states[a.Name()] = a.State

@@ -77,7 +77,7 @@ func (c *Console) loadWorker(q *request) (any, error) {
 		reaches, known := p.Reachable[name]
 		p.Replicas = append(p.Replicas, replicaView{name, reaches, known, p.Hour.InFlight[name], totals[name]})
 	}
-	p.Search = parseSearch(q.URL.Query().Get("q"), contextPaths([]api.Worker{*p.Worker}))
+	p.Search = parseSearch(q.URL.Query().Get("q"), contextsOf([]api.Worker{*p.Worker}))
 	var fit []workerApp
 	for i := range p.Contexts {
 		if c := &p.Contexts[i]; p.Search.Text == "" || p.Search.matchesApp(c) || p.Search.matchesHost(c, nil) {

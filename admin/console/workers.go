@@ -86,7 +86,7 @@ func (c *Console) loadWorkers(q *request) (any, error) {
 		return nil, err
 	}
 	v := q.URL.Query()
-	p := &workersPage{List: list, Search: parseSearch(v.Get("q"), contextPaths(list.Workers)), Kept: map[string]string{},
+	p := &workersPage{List: list, Search: parseSearch(v.Get("q"), contextsOf(list.Workers)), Kept: map[string]string{},
 		States: markChosen(states, v.Get("state")), By: markChosen(groupings, v.Get("by"))}
 	if !slices.ContainsFunc(list.Workers, func(w api.Worker) bool { return w.Zone != "" }) {
 		p.By = slices.DeleteFunc(p.By, func(c choice) bool { return c.Value == "zone" })
@@ -137,12 +137,12 @@ func (c *Console) loadWorkers(q *request) (any, error) {
 	return p, nil
 }
 
-// contextPaths iterates over the context paths of all workers.
-func contextPaths(list []api.Worker) iter.Seq[string] {
-	return func(yield func(string) bool) {
+// contextsOf iterates over the contexts of all workers.
+func contextsOf(list []api.Worker) iter.Seq[*api.Context] {
+	return func(yield func(*api.Context) bool) {
 		for i := range list {
 			for k := range list[i].Contexts {
-				if !yield(list[i].Contexts[k].Path) {
+				if !yield(&list[i].Contexts[k]) {
 					return
 				}
 			}

@@ -7,28 +7,38 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/internal/appid"
 )
 
-// search is a search for workers or applications. A URL, or text that starts with a slash, is
-// treated as a request path and matches only applications.
+// search is a search for workers or applications. Text with a slash is treated as a request path,
+// which can follow a host name, and matches only applications.
 type search struct {
 	Text    string
 	Path    string // empty if Text is not a path
 	Context string // the application that Path selects; empty if none or several match
 
 	text      string // the Text field in lower case; empty matches everything
+	host      string // the text before Path in lower case, unless Text is a URL
 	substring bool   // match every application whose path contains Path
 }
 
-// parseSearch parses the search text. The paths argument yields the existing context paths and can
+// parseSearch parses the search text. The contexts argument yields the existing applications and can
 // contain duplicates.
-func parseSearch(typed string, paths iter.Seq[string]) search {
+func parseSearch(typed string, contexts iter.Seq[*api.Context]) search {
 	s := search{Text: typed, text: strings.ToLower(strings.TrimSpace(typed))}
-	if s.Path = extractPath(strings.TrimSpace(typed)); s.Path == "" {
+	target := strings.TrimSpace(typed)
+	if !strings.Contains(target, "://") {
+		id := appid.Parse(target)
+		s.host = id.Host
+		target = string(id.Path)
+	}
+	s.Path = extractPath(target)
+	if s.Path == "" {
 		return s
 	}
-	for p := range paths {
-		switch {
+	for c := range contexts {
+		switch p := c.Path; {
+		case !s.admitsHostOf(c):
 		case p == s.Path:
 			s.Context, s.substring = p, false
 			return s
@@ -76,10 +86,17 @@ func (s *search) matchesApp(c *api.Context) bool {
 	switch {
 	case s.Path == "":
 		return containsLower(c.Path, s.text)
+	case !s.admitsHostOf(c):
+		return false
 	case s.substring:
 		return strings.Contains(c.Path, s.Path)
 	}
 	return c.Path == s.Context
+}
+
+// admitsHostOf reports whether the search has no host name, or a part of one of the application's.
+func (s *search) admitsHostOf(c *api.Context) bool {
+	return containsLower(c.Host, s.host) || slices.ContainsFunc(c.Aliases, func(alias string) bool { return containsLower(alias, s.host) })
 }
 
 // containsLower reports whether s contains a substring, ignoring case. The substring must be given
@@ -89,7 +106,7 @@ func containsLower(s, part string) bool { return strings.Contains(strings.ToLowe
 // matchesWorker reports whether the search matches the worker's own attributes, as opposed to its
 // applications.
 func (s *search) matchesWorker(w *api.Worker) bool {
-	if s.Path != "" {
+	if s.Path != "" && s.host == "" { // otherwise, the text can also be a name with a slash
 		return false
 	}
 	attributes := []string{w.Route, w.Address(), w.Domain, w.Zone, w.Balancer, w.Status, w.Source}

@@ -42,6 +42,7 @@ type tab struct {
 
 	clicks, texts int          // numbers of clicks and of filled-in fields so far
 	bytes         atomic.Int64 // response body bytes received so far
+	questions     atomic.Int64 // how often the browser has asked before leaving a page; the answer is yes
 
 	mu     sync.Mutex
 	errors []string // errors that the browser has logged; guarded by mu
@@ -77,6 +78,10 @@ func (b *tab) handleEvent(event any) {
 	case *network.EventDataReceived:
 		b.bytes.Add(e.DataLength)
 		return
+	case *cdppage.EventJavascriptDialogOpening:
+		b.questions.Add(1)
+		go b.confirmQuestion() // a listener must not wait for the browser
+		return
 	case *log.EventEntryAdded:
 		if e.Entry.Source == log.EntrySourceNetwork {
 			return
@@ -90,6 +95,14 @@ func (b *tab) handleEvent(event any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.errors = append(b.errors, said)
+}
+
+// confirmQuestion accepts the browser's own dialog. If that fails, so does the action that has caused the dialog.
+func (b *tab) confirmQuestion() {
+	_ = chromedp.Do(b.ctx, chromedp.Func(func(ctx context.Context, at *chromedp.Target) error {
+		_, err := cdp.Call(ctx, at, cdppage.HandleJavaScriptDialog, cdppage.HandleJavaScriptDialogParams{Accept: true})
+		return err
+	}))
 }
 
 // takeErrors returns the errors that the browser has logged since the last call.
@@ -233,6 +246,23 @@ func (b *tab) waitTextGone(text string) {
 			err = errors.New("it does")
 		}
 		return err
+	})
+}
+
+// checkTextAbsent fails if the page shows the text now.
+func (b *tab) checkTextAbsent(text string) {
+	b.t.Helper()
+	if shown, err := b.visibleText(); err != nil || strings.Contains(shown, text) {
+		b.t.Errorf("the page shows %q: %v: %s", text, err, shown)
+	}
+}
+
+// runSubtest runs a part of a test that shares the browser.
+func (b *tab) runSubtest(t *testing.T, name string, test func(*testing.T)) {
+	defer func() { b.t = t }()
+	t.Run(name, func(t *testing.T) {
+		b.t = t
+		test(t)
 	})
 }
 

@@ -72,6 +72,8 @@ func testOwnReplicaFailure(c *e2ekit.Cluster, b *tab) {
 	})
 	c.KillReplica(at)
 	b.waitText(r.Name + " is not responding.")
+	b.checkTextAbsent("Cluster: ")
+	b.saveScreenshot("replica-lost", chromedp.CaptureScreenshot())
 	for i, other := range c.Replicas {
 		if i != at {
 			b.waitRow(fmt.Sprintf("%s: http://%s/settings", other.Name, other.Admin))

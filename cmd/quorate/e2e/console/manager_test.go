@@ -37,6 +37,10 @@ func TestCheckManagerPageRunsACommandOnce(t *testing.T) {
 
 	b.runActions(chromedp.EmulateViewport(390, 780, chromedp.EmulateMobile))
 	b.waitTrue("the width of a phone", "() => document.documentElement.clientWidth === 390")
+	if width := mustEvalJS[int](b, "() => document.documentElement.scrollWidth"); width > 390 {
+		t.Errorf("the page is %d pixels wide", width)
+	}
+	b.checkNoErrors("the manager page")
 	b.saveScreenshot("manager-390", chromedp.CaptureScreenshot())
 }
 
@@ -56,6 +60,14 @@ func TestCheckManagerPageExplainsAnOutdatedLink(t *testing.T) {
 	b.waitText("Status: DISABLED")
 }
 
+// restartWithTokens restarts a standalone replica with a file of admin tokens.
+func restartWithTokens(c *e2ekit.Cluster, file string) {
+	c.StopReplica(0)
+	c.Replicas[0].Command = func(cmd *exec.Cmd) { cmd.Args = append(cmd.Args, "--set", "admin.tokens_file="+file) }
+	c.StartReplica(0)
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the replica to be ready", func() error { return c.CheckReady(0) })
+}
+
 func TestCheckManagerPageOffersNoCommandsToAViewer(t *testing.T) {
 	t.Parallel()
 	c := startSingle(t)
@@ -63,10 +75,7 @@ func TestCheckManagerPageOffersNoCommandsToAViewer(t *testing.T) {
 	const viewer = "token-of-the-viewer"
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	c.WriteFile(tokens, fmt.Sprintf("viewer view %x\n", sha256.Sum256([]byte(viewer))))
-	c.StopReplica(0)
-	c.Replicas[0].Command = func(cmd *exec.Cmd) { cmd.Args = append(cmd.Args, "--set", "admin.tokens_file="+tokens) }
-	c.StartReplica(0)
-	e2ekit.WaitFor(t, e2ekit.Timeout, "the replica to be ready", func() error { return c.CheckReady(0) })
+	restartWithTokens(c, tokens)
 	b := startBrowser(t)
 	callDevTools(b, network.SetExtraHTTPHeaders, network.SetExtraHTTPHeadersParams{Headers: network.Headers{"Authorization": "Bearer " + viewer}})
 	b.open(c.Replicas[0].Admin, admin.ManagerPath)

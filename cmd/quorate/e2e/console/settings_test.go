@@ -216,3 +216,107 @@ func TestCheckConsoleAsksBeforeDiscardingAnEdit(t *testing.T) {
 		t.Error("the edit cannot be discarded")
 	}
 }
+
+func TestCheckConsoleKeepsSecretsThatItCannotShow(t *testing.T) {
+	t.Parallel()
+	rule := func(secret string) string {
+		return `{path_prefix: /find, action: redirect, to: "/shop/?keyword=` + secret + `"}`
+	}
+	c, b := startOnSettings(t, "rules: ["+rule("one")+"]")
+	checkSecret := func(t *testing.T, want string) {
+		t.Helper()
+		if got := e2ekit.Fetch(t, c.Replicas[0].Traffic, "/find").Header.Get("Location"); !strings.HasSuffix(got, "?keyword="+want) {
+			t.Errorf("the redirect leads to %q, want the secret %q", got, want)
+		}
+	}
+	previewUndoAfterRestart := func() {
+		c.StopReplica(0)
+		c.StartAll()
+		b.open(c.Replicas[0].Admin, "/settings")
+		b.click("Undo…")
+		b.click("Preview change")
+	}
+	b.runSubtest(t, "a change of another setting is no conflict", func(t *testing.T) {
+		b.click("Change… shared.rules")
+		b.fill(valueField, b.editorText()+"- {path_prefix: /a, action: reject}")
+		applySettings(c, "no_context_status: 410")
+		b.click("Preview change")
+		b.waitText("Apply to all replicas")
+		applySettings(c, "no_context_status: 421")
+		b.click("Apply to all replicas")
+		b.waitText("Not applied, because other settings have changed")
+		b.click("Apply to all replicas")
+		b.waitText("The new value applies")
+	})
+	b.runSubtest(t, "undo after a restart", func(t *testing.T) {
+		previewUndoAfterRestart()
+		b.click("Apply to all replicas")
+		b.waitText("The change was undone")
+		e2ekit.CheckResponseStatus(t, c, "/a", http.StatusMisdirectedRequest)
+		checkSecret(t, "one")
+	})
+	b.runSubtest(t, "a change of only a secret is a conflict", func(t *testing.T) {
+		b.open(c.Replicas[0].Admin, "/settings/change?key=shared.rules")
+		b.fill(valueField, "- "+rule("mine"))
+		applySettings(c, "rules: ["+rule("two")+"]")
+		b.click("Preview change")
+		b.waitText("Your change was not applied", "A diff does not show a changed secret")
+		b.audit("secret-conflict")
+	})
+	b.runSubtest(t, "undo does not guess a secret", func(t *testing.T) {
+		applySettings(c, "no_context_status: 404, rules: ["+rule("three")+"]")
+		previewUndoAfterRestart()
+		b.waitText("this replica no longer knows", "edit the setting and enter the secret")
+		checkSecret(t, "three")
+	})
+}
+
+func TestCheckConsoleHelpsWithTheFirstItemOfAList(t *testing.T) {
+	t.Parallel()
+	c, b := startOnSettings(t, "")
+	admin := c.Replicas[0].Admin
+	b.runSubtest(t, "examples", func(t *testing.T) {
+		for _, key := range []string{"applications", "rules", "sites", "workers", "zones"} {
+			b.open(admin, "/settings/change?key=shared."+key)
+			b.waitText("one item per line, such as - {")
+			example := mustEvalJS[string](b, "() => document.querySelector('.says .quiet code').textContent")
+			b.fill(valueField, strings.Replace(example, "10.0.0.5:9000", e2ekit.FreeAddress(t), 1))
+			b.click("Preview change")
+			b.waitTrue("a diff", "() => document.querySelector('.difference .diff') !== null")
+		}
+	})
+	b.runSubtest(t, "the form of the manual", func(t *testing.T) {
+		b.open(admin, "/settings")
+		b.click("Change… shared.rules")
+		const start = "# Closed\nshared:\n  rules: # in order\n    - path_prefix: /shop/admin\n"
+		b.fill(valueField, start+"      acton: reject")
+		b.click("Preview change")
+		b.waitText("Line 5: ")
+		b.audit("first-rule")
+		b.fill(valueField, start+"      action: reject")
+		b.applyEdit()
+		e2ekit.CheckResponseStatus(t, c, "/shop/admin", http.StatusNotFound)
+	})
+	b.runSubtest(t, "a reload asks before it discards text", func(t *testing.T) {
+		for _, step := range []struct {
+			path, button, field string
+			asks                bool
+		}{
+			{"/settings", "Change… shared.rules", valueField, true},
+			{"/workers", "Hold… app-1", "Reason (recorded in the history)", true},
+			{"/workers", "", "Search", false},
+		} {
+			b.open(admin, step.path)
+			if step.button != "" {
+				b.click(step.button)
+			}
+			b.fill(step.field, "a")
+			b.press("b")
+			before := b.questions.Load()
+			b.runActions(chromedp.Reload())
+			if asked := b.questions.Load() > before; asked != step.asks {
+				t.Errorf("after typing into %s, the browser has asked: %t", step.field, asked)
+			}
+		}
+	})
+}

@@ -99,6 +99,64 @@ func TestCheckConsoleLosesNoChangeInAnyOrder(t *testing.T) {
 	}
 }
 
+// Both operators edit one line, and retype its secrets as they were when they opened the editor. Each
+// changes one of two parts of a redirect's target.
+func TestCheckConsoleLosesNoSecretInAnyOrder(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	tabs := startTwoOperators(t, c, "/settings")
+	const conflict = "Your change was not applied"
+	for _, target := range []string{"/%s/?keyword=%s", "/shop/?token=%s&keyword=%s"} {
+		rule := func(parts [2]string) string {
+			return fmt.Sprintf(`{path_prefix: /find, action: redirect, to: "`+target+`"}`, parts[0], parts[1])
+		}
+		for _, order := range interleavings(3, 3) {
+			applied := [2]string{"old", "old"}
+			applySettings(c, "rules: ["+rule(applied)+"]")
+			edit := func(who int) {
+				typed := applied
+				typed[who] = "new"
+				tabs[who].fill(valueField, "- "+rule(typed))
+			}
+			var steps [2]int
+			var hasConflict [2]bool
+			for _, who := range order {
+				b := tabs[who]
+				steps[who]++
+				switch {
+				case steps[who] == 1:
+					b.click("Change… shared.rules")
+					edit(who)
+				case steps[who] == 2:
+					b.click("Preview change")
+					hasConflict[who] = !b.waitEither("Apply to all replicas", conflict)
+				case !hasConflict[who]:
+					b.click("Apply to all replicas")
+					hasConflict[who] = !b.waitEither("The new value applies", conflict)
+					if !hasConflict[who] {
+						applied[who] = "new"
+					}
+				}
+			}
+			if hasConflict[0] && hasConflict[1] {
+				t.Fatalf("%s, order %v: both changes were refused", target, order)
+			}
+			for who, b := range tabs {
+				if hasConflict[who] {
+					b.click("Edit the current value")
+					edit(who)
+					b.applyEdit()
+				}
+				b.click("Close")
+			}
+			got := e2ekit.Fetch(t, c.Replicas[c.LeaderIndex()].Traffic, "/find").Header.Get("Location")
+			if !strings.HasSuffix(got, fmt.Sprintf(target, "new", "new")) {
+				t.Fatalf("order %v has lost a change: the redirect leads to %s", order, got)
+			}
+		}
+	}
+}
+
 // Each operator opens the dialog and confirms it, after it has shown the latest state.
 func TestCheckConsoleSkipsNoStepInAnyOrder(t *testing.T) {
 	t.Parallel()
