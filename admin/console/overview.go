@@ -73,7 +73,7 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	if q.At == "" && s.Cluster.ID != "" && isEmpty {
 		o.First = q.newOnboarding(&s)
 	}
-	return o, nil
+	return &o, nil
 }
 
 // groupProblems groups the problems by kind and cause, so that the advice appears only once. It has the names
@@ -150,6 +150,3 @@ func (q *request) replicaRows(s *api.Status) (list []replicaRow) {
 	}
 	return list
 }
-
-// RemovalName is admin.Status.RemovalName, which the template cannot call on a copy of the status.
-func (p overviewPage) RemovalName(name string) string { return p.Status.RemovalName(name) }

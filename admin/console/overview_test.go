@@ -117,7 +117,7 @@ func TestPastHeadlineIsUnknownOnlyIfItDependsOnAnUnobservedWorker(t *testing.T) 
 		workers[1].Unobserved, workers[1].Usable = true, c.isUsable
 		workers[1].Contexts[0].Obstacles = eligibility.Down.If(!c.isUsable)
 		q := requestFor("/?at=7", api.Status{Problems: c.problems}, api.Workers{Workers: workers})
-		wantEqual(t, "headline", mustLoad[overviewPage](t, q, q.loadOverview).Clients.Word, want)
+		wantEqual(t, "headline", mustLoad[*overviewPage](t, q, q.loadOverview).Clients.Word, want)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestOnboardingNeedsAFormedClusterWithoutApplications(t *testing.T) {
 		"an outage":       requestFor("/", formed, api.Workers{Outages: []api.Outage{{Context: "/shop"}}}),
 		"failed requests": requestFor("/", failing, api.Workers{}),
 	} {
-		wantEqual(t, name, mustLoad[overviewPage](t, q, q.loadOverview).First, nil)
+		wantEqual(t, name, mustLoad[*overviewPage](t, q, q.loadOverview).First, nil)
 	}
 }
 

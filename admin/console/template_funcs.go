@@ -24,7 +24,6 @@ var templateFuncs = template.FuncMap{
 	"errorShare": formatErrorShare,
 	"errorClass": errorClass,
 	"plural":     formatPlural,
-	"lower":      strings.ToLower,
 	"marked":     renderBackticks,
 	"diffLines":  diffLines,
 	"earliest":   api.EarliestMoment,

@@ -21,7 +21,6 @@ type workerPage struct {
 	Known      bool
 	List       *api.Workers
 	Next       string // suggested next step
-	Removes    bool   // the user may remove the worker
 	Replicas   []replicaView
 	Charts     *charts        // nil in a historical view
 	Table      []workerAppRow // applications that match the search
@@ -50,7 +49,7 @@ func (c *Console) loadWorker(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &workerPage{Name: q.PathValue("route"), List: &list, Removes: q.At == "" && q.May("admin")}
+	p := &workerPage{Name: q.PathValue("route"), List: &list}
 	q.Page.Title = p.Name
 	rows := q.workerRows(&list)
 	i := slices.IndexFunc(rows, func(r *workerRow) bool { return r.Route == p.Name })

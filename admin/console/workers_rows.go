@@ -68,7 +68,7 @@ func (q *request) listWorkers() (api.Workers, error) {
 }
 
 // Acts reports whether the page shows the drain and hold buttons.
-func (q *request) Acts() bool { return q.At == "" && q.May("drain") }
+func (q *request) Acts() bool { return q.MayAct("drain") }
 
 // workerRows returns a row for every worker in list.
 func (q *request) workerRows(list *api.Workers) []*workerRow {
@@ -146,9 +146,6 @@ func (r *workerRow) Unhealthy() (list []*api.Context) {
 
 // Registered reports whether the worker is registered at the point in time being viewed.
 func (r *workerRow) Registered() bool { return r.Status != statusAway && r.Status != statusRefused }
-
-// Title returns the worker's name, or a placeholder if it has none.
-func (r *workerRow) Title() string { return cmp.Or(r.Route, "(unnamed)") }
 
 // From returns the address from which the worker registered, or the user who added a static worker.
 func (r *workerRow) From() string {

@@ -25,11 +25,12 @@ import (
 func TestCheckConsoleFollowsAnApplicationThatLeavesItsLastWorker(t *testing.T) {
 	t.Parallel()
 	c := startSingle(t)
-	applySettings(c, "wait_worker: 10m")
-	worker := c.StartWorker("app-1", "/shop")
+	applySettings(c, "wait_worker: 10m, applications: [{context: /news, wait_worker: 0s}]")
+	worker := c.StartWorker("app-1", "/shop", "/news")
 	traffic, _ := c.Addresses()
 	for range 20 {
 		e2ekit.CheckResponseStatus(t, c, "/shop/", http.StatusOK)
+		e2ekit.CheckResponseStatus(t, c, "/news/", http.StatusOK)
 	}
 	b := startBrowser(t)
 	admin := c.Replicas[0].Admin
@@ -47,15 +48,14 @@ func TestCheckConsoleFollowsAnApplicationThatLeavesItsLastWorker(t *testing.T) {
 		b.open(admin, "/applications")
 		b.waitRow("/shop", "Down", "3 requests wait for a worker")
 	})
-	applySettings(c, "wait_worker: 0s")
-	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 10, Rate: 50, MayFail: true, Visit: loadgen.Get("/shop/")})
+	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 10, Rate: 50, MayFail: true, Visit: loadgen.Get("/news/")})
 	b.runSubtest(t, "when it stays away", func(t *testing.T) {
 		b.open(admin, "/")
-		b.waitText("no worker has the application any more")
+		b.waitRow("/news", "Failing", "no worker has the application any more")
 		b.waitLiveUpdate()
 		b.audit("overview-vanished")
 		b.checkTextAbsent("served by other workers")
-		if headline := mustEvalJS[string](b, "() => document.getElementById('verdict').innerText"); strings.Count(headline, "/shop") != 1 {
+		if headline := mustEvalJS[string](b, "() => document.getElementById('verdict').innerText"); strings.Count(headline, "/news") != 1 {
 			t.Errorf("the headline is %q", headline)
 		}
 	})

@@ -31,9 +31,10 @@ func TestBalancerParametersAreReported(t *testing.T) {
 		{name: "a parameter of an address", text: "ProxyPass / ajp://w/ route=r redirect=v", unsaid: "are static workers",
 			want:    map[string]string{"shared.workers": "{name: r, url: ajp://w, contexts: [/], balancer: w}"},
 			entries: map[string]string{"ProxyPass": "~ shared.rules redirect=v: the sessions of a failed worker fail over automatically"}},
-		{name: "many balancers", warning: "the workers of a, b, c and 1 more are static",
+		{name: "many balancers", warning: "the workers of a, b, c and 2 more are static",
 			text: balancerSection("a", "ajp://a") + balancerSection("b", "ajp://b") + balancerSection("c", "ajp://c") + balancerSection("d", "ajp://d") +
-				"ProxyPass /a balancer://a/a ; ProxyPass /b balancer://b/b ; ProxyPass /c balancer://c/c ; ProxyPass /d balancer://d/d"},
+				balancerSection("e", "ajp://e") +
+				"ProxyPass /a balancer://a/a ; ProxyPass /b balancer://b/b ; ProxyPass /c balancer://c/c ; ProxyPass /d balancer://d/d ; ProxyPass /e balancer://e/e"},
 	})
 }
 

@@ -2,16 +2,17 @@ package httpd
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"go.yaml.in/yaml/v3"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // member is a worker of a balancer.
@@ -333,10 +334,10 @@ func (c *converter) writeWorkers(s *server) {
 	c.reportBalancers(s)
 	if len(again) > 0 {
 		c.Warn("workers of %s have the same routes as other workers. quorate sets its own cookie to keep their sessions sticky, but current users will have to log in again once. "+
-			"To avoid that, first give these workers unique routes in Tomcat (jvmRoute) and in httpd, and convert again", abbreviateList(again))
+			"To avoid that, first give these workers unique routes in Tomcat (jvmRoute) and in httpd, and convert again", textfmt.Some(again, 3))
 	}
 	if len(listed) > 0 {
-		c.Warn("the workers of %s are static workers in shared.workers. To take one out of service, use quorate drain or quorate hold instead of httpd's balancer-manager", abbreviateList(listed))
+		c.Warn("the workers of %s are static workers in shared.workers. To take one out of service, use quorate drain or quorate hold instead of httpd's balancer-manager", textfmt.Some(listed, 3))
 	}
 }
 
@@ -394,15 +395,6 @@ func (c *converter) writeMembers(p *balancer, cookie string, names map[string]st
 			c.Doc.Set("upstream.upgrade.connectors."+name, p.connectors[i], "receives the WebSockets of "+m.d.Where())
 		}
 	}
-}
-
-// abbreviateList joins the first three names and appends the number of remaining ones.
-func abbreviateList(names []string) string {
-	more := ""
-	if n := len(names); n > 3 {
-		names, more = names[:3], fmt.Sprintf(" and %d more", n-3)
-	}
-	return strings.Join(names, ", ") + more
 }
 
 var workerName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)

@@ -59,10 +59,7 @@ func (w *converter) convertManagementBinding(d *source.Directive) {
 	}
 }
 
-func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback()
-}
+func isLoopback(host string) bool { return net.ParseIP(host).IsLoopback() }
 
 func (w *converter) convertAdvertiseBinding(e *element, d *source.Directive) {
 	b, err := w.findSocketBinding(d.Args[0])
