@@ -57,7 +57,7 @@ func NewClient(c Config) *Conn {
 	o.b = appendSetting(o.b, settingEnablePush, 0)
 	o.b = appendSetting(o.b, settingWindow, StreamWindow)
 	o.b = appendWindowUpdate(o.b, 0, ConnWindow-defaultWindow)
-	n.flush()
+	n.flushAndUnlock()
 	return n
 }
 
@@ -93,7 +93,7 @@ func (c *Conn) ServerState() ServerState {
 func (c *Conn) Retire() {
 	c.mu.Lock()
 	c.shutdown = goAwayFinal
-	c.flush()
+	c.flushAndUnlock()
 }
 
 // Fail ends all streams of a client with err, unless an earlier error has done so.
@@ -154,7 +154,7 @@ func (s *Stream) TakeBody(to []byte) (n int, err error) {
 		err = s.failure()
 	case !s.aborted:
 		c.creditStream(s, n)
-		c.flush()
+		c.flushAndUnlock()
 		return n, nil
 	}
 	c.mu.Unlock()
@@ -196,7 +196,7 @@ func (s *Stream) Release(isCall bool) {
 	}
 	s.aborted, s.cancelled = true, true
 	c.closeStream(s, NoError)
-	c.flush()
+	c.flushAndUnlock()
 }
 
 // countClientReset retires the connection if the client has reset too many streams. c.mu must be held.

@@ -69,7 +69,7 @@ type Conn struct {
 	turns               uint    // how often giveTurn has chosen a stream
 	output              *output
 	writing             bool // a goroutine is responsible for the queued frames
-	gathering           bool // the write has not started, because its goroutine has yielded; see flush
+	gathering           bool // the write has not started, because its goroutine has yielded; see flushAndUnlock
 	broken              bool // a write has failed
 	closed              bool
 	tableShrunk         bool // the client has reduced its HPACK table size; see appendHeaderFrames
@@ -160,7 +160,7 @@ func New(c Config) *Conn {
 	}
 	o.b[from+2] = byte(len(o.b) - from - frameHeaderLen)
 	o.b = appendWindowUpdate(o.b, 0, ConnWindow-defaultWindow)
-	n.flush()
+	n.flushAndUnlock()
 	return n
 }
 

@@ -34,8 +34,8 @@ func (c *Conn) queuedBytes() int {
 // save less than it costs to let that much data drop out of the CPU's cache.
 const minUngatheredWrite = maxQueuedOutput / 2
 
-// flush writes the queued frames, unless another goroutine is going to. c.mu must be held, and flush releases it.
-func (c *Conn) flush() {
+// flushAndUnlock writes the queued frames, unless another goroutine is going to. c.mu must be held.
+func (c *Conn) flushAndUnlock() {
 	defer c.mu.Unlock()
 	switch n := c.queuedBytes(); {
 	case c.writing:
@@ -52,7 +52,7 @@ func (c *Conn) flush() {
 	}
 }
 
-// takeOverWrite relieves a goroutine that has yielded in flush, once enough is queued. The caller
+// takeOverWrite relieves a goroutine that has yielded in flushAndUnlock, once enough is queued. The caller
 // must then write. c.mu must be held.
 func (c *Conn) takeOverWrite() {
 	if c.gathering && c.queuedBytes() >= minUngatheredWrite {

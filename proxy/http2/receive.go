@@ -72,7 +72,7 @@ func (c *Conn) receive(b []byte, slow bool) (taken int, err error) {
 		err = ErrGone
 	}
 	c.dispatchNewStreams()
-	c.flush()
+	c.flushAndUnlock()
 	if err == nil {
 		c.waitForBackpressure()
 	}

@@ -99,7 +99,7 @@ func (s *Stream) Read(to []byte, until time.Time) (int, error) {
 	c := s.conn
 	n := s.body.read(to)
 	c.creditStream(s, n)
-	c.flush()
+	c.flushAndUnlock()
 	return n, nil
 }
 
@@ -223,7 +223,7 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 			continue
 		}
 		if c.takeOverWrite(); c.queuedBytes() > 0 && !c.writing {
-			c.flush()
+			c.flushAndUnlock()
 			c.mu.Lock()
 			continue
 		}
@@ -242,7 +242,7 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 	}
 	if c.giveTurn(); flush {
 		c.takeOverWrite()
-		c.flush()
+		c.flushAndUnlock()
 	} else {
 		c.mu.Unlock()
 	}
@@ -317,7 +317,7 @@ func (s *Stream) Linger(most, silence time.Duration) {
 			probed = true
 		}
 		awaitsAck := probed && s.probes > 0
-		c.flush()
+		c.flushAndUnlock()
 		now, until := time.Now(), end
 		if !sending || !now.Before(end) {
 			return
@@ -337,7 +337,7 @@ func (s *Stream) Close(why Code) {
 	c := s.conn
 	c.mu.Lock()
 	c.closeStream(s, why)
-	c.flush()
+	c.flushAndUnlock()
 }
 
 // closeStream implements Close. c.mu must be held.
