@@ -195,18 +195,6 @@ func (p *Pool) updateAddresses(list []netip.Addr) {
 	}
 }
 
-// InheritAddresses copies the resolved addresses from a pool that p replaces, if both have the same
-// host name. The first requests then do not depend on a DNS lookup. Only pools with their own
-// Config.Lookup need this.
-func (p *Pool) InheritAddresses(from *Pool) {
-	from.mu.Lock()
-	old := from.resolver.destination()
-	from.mu.Unlock()
-	if old.list != nil && p.resolver.name != "" && p.resolver.name == from.resolver.name {
-		p.updateAddresses(slices.Concat(old.list[old.current:], old.list[:old.current]))
-	}
-}
-
 // Orphaned closes the idle connections and prevents the reuse of those in use. Call it when this
 // host has lost the local address from which they were dialled, or one of them has gone silent.
 func (p *Pool) Orphaned() {

@@ -80,15 +80,6 @@ func TestSpreadSkipsFailedHandshake(t *testing.T) {
 	}
 }
 
-func TestInheritedAddressesNeedNoLookup(t *testing.T) {
-	w := newWorker(t, "127.0.0.1:0", nil)
-	old, _ := spreadPool(t, w.port(), nil, "127.0.0.1")
-	countRequests(t, old, 1)
-	p, _ := spreadPool(t, w.port(), nil) // lookups fail
-	p.InheritAddresses(old)
-	echoByte(t, open(t, p), "1")
-}
-
 // addressOf returns the address of the connection that a request of the client gets.
 func addressOf(t *testing.T, p *Pool, client netip.Addr) netip.Addr {
 	t.Helper()
