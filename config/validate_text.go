@@ -312,12 +312,9 @@ func withGossipPort(s string) string {
 // withBrackets returns [HOST]:PORT if s is an IPv6 address and a port without the brackets, or else
 // "".
 func withBrackets(s string) string {
-	i := strings.LastIndexByte(s, ':')
-	if i < 0 {
-		return ""
-	}
-	host, err := netip.ParseAddr(s[:i])
-	if with := net.JoinHostPort(s[:i], s[i+1:]); err == nil && host.Is6() && isAddress(with, true) {
+	address, port, _ := strings.CutLast(s, ":")
+	host, err := netip.ParseAddr(address)
+	if with := net.JoinHostPort(address, port); err == nil && host.Is6() && isAddress(with, true) {
 		return with
 	}
 	return ""

@@ -25,11 +25,7 @@ func (x *exchange) isPage() bool { return !x.facts.IsTCP() && x.class() == outco
 // isAssetPath reports whether a path names a style sheet, a script, an image or a font.
 func isAssetPath(path string) bool {
 	end := path[max(0, len(path)-len(".woff2")):]
-	dot := strings.LastIndexByte(end, '.')
-	if dot < 0 {
-		return false
-	}
-	switch end[dot+1:] {
+	switch _, extension, _ := strings.CutLast(end, "."); extension {
 	case "css", "js", "mjs", "map", "png", "jpg", "jpeg", "gif", "svg", "ico", "webp", "avif", "woff", "woff2", "ttf":
 		return true
 	}

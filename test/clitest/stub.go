@@ -83,8 +83,8 @@ func (all Stubs) Handler() http.Handler {
 
 // Start serves the replica on the loopback interface until the test ends.
 func (all Stubs) Start(t *testing.T) (addr string) {
-	server := httptest.NewServer(all.Handler())
-	t.Cleanup(server.Close)
+	server := httptest.NewTestServer(t, all.Handler())
+	server.Start()
 	return server.Listener.Addr().String()
 }
 

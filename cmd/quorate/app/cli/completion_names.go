@@ -27,7 +27,7 @@ type nameQuery struct {
 
 // fetch calls an endpoint without parameters. A completion cannot report errors, so the response is
 // empty after one.
-func fetch[Q, R any](q *nameQuery, e endpoint.Endpoint[Q, R]) (response R) {
+func (q *nameQuery) fetch[Q, R any](e endpoint.Endpoint[Q, R]) (response R) {
 	replica, err := q.g.NewClient(&q.g.Streams)
 	if err != nil {
 		return response
@@ -69,27 +69,27 @@ func settings(q *nameQuery) (names []string) {
 }
 
 func workerNames(q *nameQuery) []string {
-	return collectNames(fetch(q, api.ListWorkers).Workers, func(w api.Worker) string { return w.Route })
+	return collectNames(q.fetch(api.ListWorkers).Workers, func(w api.Worker) string { return w.Route })
 }
 
 // releasableWorkers also returns the unregistered workers that are still drained or held.
 func releasableWorkers(q *nameQuery) []string {
-	list := fetch(q, api.ListWorkers)
+	list := q.fetch(api.ListWorkers)
 	registered := collectNames(list.Workers, func(w api.Worker) string { return w.Route })
 	return append(registered, collectNames(list.Away, func(a api.Away) string { return a.Route })...)
 }
 
 func domainNames(q *nameQuery) []string {
-	return collectNames(fetch(q, api.ListWorkers).Workers, func(w api.Worker) string { return w.Domain })
+	return collectNames(q.fetch(api.ListWorkers).Workers, func(w api.Worker) string { return w.Domain })
 }
 
 func zoneNames(q *nameQuery) []string {
-	names, _ := deploy.ZonesOf(fetch(q, api.GetSettings)) // a completion cannot report errors
+	names, _ := deploy.ZonesOf(q.fetch(api.GetSettings)) // a completion cannot report errors
 	return names
 }
 
 func balancerNames(q *nameQuery) []string {
-	return collectNames(fetch(q, api.ListWorkers).Workers, func(w api.Worker) string { return w.Balancer })
+	return collectNames(q.fetch(api.ListWorkers).Workers, func(w api.Worker) string { return w.Balancer })
 }
 
 // selectContexts returns the contexts of the workers that args names, or of all if it names none.
@@ -105,7 +105,7 @@ func selectContexts(workers []api.Worker, args []string) (contexts []api.Context
 }
 
 func contextPaths(q *nameQuery) []string {
-	contexts := selectContexts(fetch(q, api.ListWorkers).Workers, q.args)
+	contexts := selectContexts(q.fetch(api.ListWorkers).Workers, q.args)
 	hosts := map[string]string{} // by path, the host of an application
 	isShared := map[string]bool{}
 	for _, c := range contexts {
@@ -122,7 +122,7 @@ func contextPaths(q *nameQuery) []string {
 }
 
 func aliasNames(q *nameQuery) (names []string) {
-	list := fetch(q, api.ListWorkers)
+	list := q.fetch(api.ListWorkers)
 	for _, c := range selectContexts(list.Workers, q.args) {
 		names = append(names, c.Aliases...)
 	}
@@ -133,12 +133,12 @@ func aliasNames(q *nameQuery) (names []string) {
 }
 
 func outagePaths(q *nameQuery) []string {
-	return collectNames(fetch(q, api.ListWorkers).Outages, func(o api.Outage) string { return o.Context })
+	return collectNames(q.fetch(api.ListWorkers).Outages, func(o api.Outage) string { return o.Context })
 }
 
 // forgettableHosts returns the remembered host names that no worker has.
 func forgettableHosts(q *nameQuery) (names []string) {
-	for _, h := range fetch(q, api.ListHosts).Hosts {
+	for _, h := range q.fetch(api.ListHosts).Hosts {
 		if !h.Registered {
 			names = append(names, h.Name)
 		}
@@ -148,7 +148,7 @@ func forgettableHosts(q *nameQuery) (names []string) {
 
 // replicaNames returns the name of each replica, or its ID if another replica has the same name.
 func replicaNames(q *nameQuery) []string {
-	replicas := fetch(q, api.GetStatus).Replicas
+	replicas := q.fetch(api.GetStatus).Replicas
 	return collectNames(replicas, func(r api.Replica) string {
 		hasSameName := func(other api.Replica) bool { return other.Name == r.Name && other.ID != r.ID }
 		if slices.ContainsFunc(replicas, hasSameName) {
@@ -159,12 +159,12 @@ func replicaNames(q *nameQuery) []string {
 }
 
 func floatingIPs(q *nameQuery) []string {
-	return collectNames(fetch(q, api.GetStatus).FloatingIPs, func(f api.FloatingIP) string { return f.Address })
+	return collectNames(q.fetch(api.GetStatus).FloatingIPs, func(f api.FloatingIP) string { return f.Address })
 }
 
 // certificateHosts returns the hosts of the ACME certificates, which are the ones that can be renewed.
 func certificateHosts(q *nameQuery) (names []string) {
-	for _, c := range fetch(q, api.GetStatus).Certificates {
+	for _, c := range q.fetch(api.GetStatus).Certificates {
 		if c.Source == api.CertificateFromACME {
 			names = append(names, c.Names...)
 		}
@@ -173,12 +173,12 @@ func certificateHosts(q *nameQuery) (names []string) {
 }
 
 func rolloutPaths(q *nameQuery) []string {
-	return collectNames(fetch(q, api.ListRollouts).Rollouts, func(r api.Rollout) string { return r.Name() })
+	return collectNames(q.fetch(api.ListRollouts).Rollouts, func(r api.Rollout) string { return r.Name() })
 }
 
 // tokenNames returns the tokens that can be revoked, which excludes those of admin.tokens_file.
 func tokenNames(q *nameQuery) (names []string) {
-	for _, t := range fetch(q, api.ListTokens).Tokens {
+	for _, t := range q.fetch(api.ListTokens).Tokens {
 		if !t.File {
 			names = append(names, t.Name)
 		}

@@ -43,7 +43,7 @@ func (w *Worker) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	}
 	defer w.MCMP.RequestFinished(app)
 	w.Served.Add(1)
-	switch page := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]; {
+	switch _, page, _ := strings.CutLast(r.URL.Path, "/"); {
 	case w.Intercept != nil && w.Intercept(rw, r):
 	case r.URL.Query().Has("do"):
 		w.serveFault(rw, r, app)
