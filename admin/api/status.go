@@ -158,6 +158,16 @@ type Problem struct {
 
 	Worker string `json:"worker,omitempty"` // the worker, if the problem concerns only one
 	Remedy string `json:"remedy,omitempty"` // the advice in Markdown, if it is more specific than that for the code
+
+	Key string `json:"-"` // tells apart the problems that differ only in their text; see IsSame
+}
+
+// IsSame reports whether p and q are the same problem. Its text can change while it lasts, for example with a count.
+func (p Problem) IsSame(q Problem) bool {
+	identity := func(p Problem) [8]string {
+		return [...]string{p.Code, p.Cause, p.Replica, p.Worker, p.Host, p.Alias, p.Context, p.Key}
+	}
+	return identity(p) == identity(q)
 }
 
 // Brief describes the problem in a clause for a headline.

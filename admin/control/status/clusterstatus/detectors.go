@@ -73,7 +73,7 @@ func (a *analysis) detect(list []detector) []api.Problem {
 }
 
 // sinceFirstSeen adds start times to the problems of a detector that cannot know them. A problem keeps
-// its time from the previous status, and a new problem starts now.
+// its time from the previous status, and a new problem starts now. See api.Problem.IsSame.
 func sinceFirstSeen(find detector) detector {
 	return func(a *analysis) []api.Problem {
 		problems := find(a)
@@ -81,7 +81,7 @@ func sinceFirstSeen(find detector) detector {
 			p := &problems[i]
 			p.Since = a.Now
 			for _, earlier := range a.Previous.problems {
-				if earlier.Replica == p.Replica && earlier.Detail == p.Detail {
+				if p.IsSame(earlier) {
 					p.Since = earlier.Since
 				}
 			}

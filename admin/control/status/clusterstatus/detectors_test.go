@@ -280,7 +280,15 @@ func TestStatusCombinesReachabilityOfAllReplicas(t *testing.T) {
 
 func TestNewProblemDoesNotInheritTheTimeOfASimilarOne(t *testing.T) {
 	a := reportsOf(nil, testTime)
-	a.Previous.problems = []api.Problem{{Replica: "lb1", Detail: "other"}, {Replica: "lb2", Detail: "same"}}
+	a.Previous.problems = []api.Problem{{Replica: "lb1", Detail: "same", Key: "other"}, {Replica: "lb1", Detail: "same", Code: "other"}, {Replica: "lb2", Detail: "same"}}
 	find := sinceFirstSeen(func(*analysis) []api.Problem { return []api.Problem{{Replica: "lb1", Detail: "same"}} })
 	wantEqual(t, "problems", find(a), []api.Problem{{Replica: "lb1", Detail: "same", Since: testTime}})
+}
+
+func TestProblemKeepsItsTimeWhenItsTextChanges(t *testing.T) {
+	a := reportsOf(nil, testTime)
+	earlier := testTime.Add(-time.Minute)
+	a.Previous.problems = []api.Problem{{Context: "/shop", Detail: "1 request waits", Since: earlier}}
+	find := sinceFirstSeen(func(*analysis) []api.Problem { return []api.Problem{{Context: "/shop", Detail: "2 requests wait"}} })
+	wantEqual(t, "problems", find(a), []api.Problem{{Context: "/shop", Detail: "2 requests wait", Since: earlier}})
 }

@@ -12,9 +12,9 @@ import (
 // floatingIPProblems reports the addresses that have no holder or several users, and the replicas that
 // cannot take over.
 func floatingIPProblems(a *analysis) (problems []api.Problem) {
-	report := func(code, replica, detail string) {
-		p := api.Problem{Code: code, Replica: replica, Detail: detail}
-		if !slices.ContainsFunc(problems, func(q api.Problem) bool { return q.Replica == replica && q.Detail == detail }) {
+	report := func(code, replica, key, detail string) {
+		p := api.Problem{Code: code, Replica: replica, Key: key, Detail: detail}
+		if !slices.ContainsFunc(problems, p.IsSame) {
 			problems = append(problems, p)
 		}
 	}
@@ -25,18 +25,18 @@ func floatingIPProblems(a *analysis) (problems []api.Problem) {
 	for _, f := range a.status.FloatingIPs {
 		floating[f.Address] = true
 		if f.Holder == "" && f.State != api.FloatingIPMoving {
-			report(problem.FloatingIPUnassigned, "", "no reachable replica holds the floating IP "+f.Address)
+			report(problem.FloatingIPUnassigned, "", f.Address, "no reachable replica holds the floating IP "+f.Address)
 		}
 		for _, r := range f.Replicas {
 			if r.Problem != "" && servesTraffic(r.Name) {
-				report(problem.FloatingIPUnusable, r.Name, "cannot hold the floating IP "+f.Address+": "+r.Problem)
+				report(problem.FloatingIPUnusable, r.Name, f.Address, "cannot hold the floating IP "+f.Address+": "+r.Problem)
 			}
 			if r.IsConfiguredOnHost {
-				report(problem.FloatingIPConflict, r.Name, "has the floating IP "+f.Address+" in its host's own network configuration")
+				report(problem.FloatingIPConflict, r.Name, f.Address, "has the floating IP "+f.Address+" in its host's own network configuration")
 			} else if r.Conflict != "" {
-				report(problem.FloatingIPConflict, "", "the floating IP "+f.Address+" is used by another host (MAC address "+r.Conflict+")")
+				report(problem.FloatingIPConflict, "", f.Address+" "+r.Conflict, "the floating IP "+f.Address+" is used by another host (MAC address "+r.Conflict+")")
 			} else if r.Holds && r.Name != f.Holder {
-				report(problem.FloatingIPConflict, r.Name, "holds the floating IP "+f.Address+", and so does "+f.Holder)
+				report(problem.FloatingIPConflict, r.Name, f.Address, "holds the floating IP "+f.Address+", and so does "+f.Holder)
 			}
 		}
 	}
@@ -45,7 +45,7 @@ func floatingIPProblems(a *analysis) (problems []api.Problem) {
 	}
 	for _, n := range a.State.Nodes() {
 		if ip, err := netip.ParseAddr(strings.Trim(n.Config.Host, "[]")); err == nil && n.Removed == 0 && floating[ip.Unmap().String()] {
-			report(problem.FloatingIPWorker, "", "worker "+string(n.Route)+" is registered with the floating IP "+ip.String())
+			report(problem.FloatingIPWorker, "", string(n.Route), "worker "+string(n.Route)+" is registered with the floating IP "+ip.String())
 		}
 	}
 	return problems

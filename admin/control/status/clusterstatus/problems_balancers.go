@@ -38,7 +38,7 @@ func disagreementProblems(a *analysis) (list []api.Problem) {
 		}
 		slices.Sort(parts)
 		summary := "workers disagree with the settings of the balancer " + name
-		list = append(list, api.Problem{Code: problem.WorkersDisagree, Summary: summary, Detail: summary + ": it uses " + strings.Join(parts, "; ")})
+		list = append(list, api.Problem{Code: problem.WorkersDisagree, Key: name, Summary: summary, Detail: summary + ": it uses " + strings.Join(parts, "; ")})
 	}
 	return list
 }

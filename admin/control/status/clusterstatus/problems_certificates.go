@@ -24,7 +24,7 @@ func emptyListenerProblems(a *analysis) (problems []api.Problem) {
 			continue
 		}
 		if t.CertFile == "" && len(t.Certificates) == 0 {
-			problems = append(problems, api.Problem{Code: problem.ACMENoCertificate, Replica: a.Self.Name,
+			problems = append(problems, api.Problem{Code: problem.ACMENoCertificate, Replica: a.Self.Name, Key: l.Address,
 				Detail: "has no certificate for " + l.Address + ": set shared.acme.hosts with quorate config apply"})
 		}
 	}

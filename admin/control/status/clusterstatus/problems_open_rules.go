@@ -41,7 +41,7 @@ func openRuleProblems(a *analysis) (list []api.Problem) {
 	}
 	all := a.OpenRules.list
 	for _, x := range all[:min(len(all), maxOpenRuleProblems)] {
-		list = append(list, api.Problem{Code: problem.AccessRuleOpen, Summary: fmt.Sprintf("shared.rules[%d].%s does not protect", x.Rule, x.Key),
+		list = append(list, api.Problem{Code: problem.AccessRuleOpen, Key: fmt.Sprint(x.Rule, x.Key), Summary: fmt.Sprintf("shared.rules[%d].%s does not protect", x.Rule, x.Key),
 			Detail: x.Effect, Remedy: x.MarkdownRemedy() + "."})
 	}
 	return list
