@@ -14,6 +14,8 @@ import (
 type Error struct {
 	Place, Key, Value, Rule, Advice string
 
+	IsDenied bool // Value is a file that this process has no permission to read
+
 	order int64
 }
 
@@ -22,7 +24,8 @@ func (e Error) String() string { return e.Place + ": " + e.Message() }
 
 // Line returns the line in Place, or 0 if the value is not from a file.
 func (e Error) Line() int {
-	line, _ := strconv.Atoi(e.Place[strings.LastIndex(e.Place, ":")+1:])
+	_, number, _ := strings.CutLast(e.Place, ":")
+	line, _ := strconv.Atoi(number)
 	return line
 }
 

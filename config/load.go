@@ -157,7 +157,7 @@ func (l *loader) report(at position, path, value, rule, advice string) {
 	if advice == "" {
 		advice = cmp.Or(describeLookalike(path), describeLookalike(value))
 	}
-	l.errs.List = append(l.errs.List, Error{at.place, path, value, rule, advice, at.order})
+	l.errs.List = append(l.errs.List, Error{Place: at.place, Key: path, Value: value, Rule: rule, Advice: advice, order: at.order})
 }
 
 // applyDerivedDefaults sets the defaults that depend on other values.

@@ -99,7 +99,7 @@ func (l *loader) refuseChange(path, rule, advice string) {
 	}
 	l.warn(path, rule+"; "+advice)
 	at, value := l.cfg.sourceOf(path)
-	l.cfg.refusals = append(l.cfg.refusals, Error{at.place, path, maskQuotedValue(path, value), rule, advice, at.order})
+	l.cfg.refusals = append(l.cfg.refusals, Error{Place: at.place, Key: path, Value: maskQuotedValue(path, value), Rule: rule, Advice: advice, order: at.order})
 }
 
 // warn adds a warning about the key at path.

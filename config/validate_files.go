@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/internal/fsutil"
@@ -23,7 +24,7 @@ func (l *loader) checkFile(path, name, kind string) {
 			return
 		}
 		if info, err := os.Stat(name); err != nil {
-			l.addError(path, unwrapPathError(err).Error(), "")
+			l.addReadError(path, err)
 		} else if kind == "dir" && !info.IsDir() {
 			l.addError(path, "is not a directory", "")
 		} else if kind == "crl" && !info.Mode().IsRegular() {
@@ -48,7 +49,7 @@ func (l *loader) checkFile(path, name, kind string) {
 			l.addError(path, "is empty", "")
 		}
 		if mode, err := fsutil.Permissions(name); err != nil {
-			l.addError(path, unwrapPathError(err).Error(), "")
+			l.addReadError(path, err)
 		} else if mode&0o002 != 0 {
 			l.addError(path, "is world-writable", "run: "+fsutil.RestrictCommand(name))
 		} else if mode&0o004 != 0 {
@@ -72,7 +73,7 @@ func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
 		text, err = textfile.Read(name, textfile.MaxSize)
 	}
 	if err != nil {
-		l.addError(path, unwrapPathError(err).Error(), "")
+		l.addReadError(path, err)
 		return nil, nil
 	}
 	return info, text
@@ -137,12 +138,21 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 	l.cfg.positions.set(joinPath(pages, status), at)
 }
 
+// addReadError adds the error of the file that the key at path names.
+func (l *loader) addReadError(path string, err error) {
+	earlier := len(l.errs.List)
+	l.addError(path, unwrapPathError(err).Error(), "")
+	if len(l.errs.List) > earlier {
+		l.errs.List[earlier].IsDenied = errors.Is(err, syscall.EACCES)
+	}
+}
+
 // addPEMError adds err, an error from package certfile, for the key at path. It does nothing if err
 // is nil.
 func (l *loader) addPEMError(path string, err error) {
 	if bad, ok := errors.AsType[*certfile.PEMError](err); ok {
 		l.addError(path, bad.Problem, bad.Advice)
 	} else if err != nil {
-		l.addError(path, unwrapPathError(err).Error(), "")
+		l.addReadError(path, err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/certfile"
@@ -52,6 +53,10 @@ func (l *loader) addFileError(path string, keys []fileKey, err error) {
 		file = bad.Path
 	}
 	key, prefix := keyOfFile(keys, file)
+	if prefix == "" && errors.Is(err, syscall.EACCES) {
+		l.addReadError(path+"."+key, err)
+		return
+	}
 	l.addError(path+"."+key, prefix+problem, advice)
 }
 

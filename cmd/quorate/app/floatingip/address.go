@@ -3,13 +3,13 @@ package floatingip
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/textfmt"
 )
 
 const (
@@ -311,7 +311,7 @@ func (a *Agent) release(ip *address, d decision, now time.Time) {
 	ip.holds = false
 	ip.handedTo = d.successor
 	ip.released = now
-	if IsConfiguredOnHost(textfmt.ErrorText(ip.problem)) {
+	if errors.Is(ip.problem, errConfiguredOnHost) {
 		ip.handedTo = "" // this host still has the address
 	}
 	a.cfg.Log.Info("floating IP released", "address", ip.addr, "to", d.successor, "reason", d.reason)

@@ -227,7 +227,7 @@ func TestAddressOwnership(t *testing.T) {
 			lb1.permanent = []netip.Prefix{netip.PrefixFrom(address4, 32)}
 		})
 		s.expect(10*time.Second, lb1) // no other replica takes an address that is in use
-		if status := lb1.agent.Status().Addresses[0]; status.Holds || !strings.Contains(status.Problem, "already configured") {
+		if status := lb1.agent.Status().Addresses[0]; status.Holds || !strings.Contains(status.Problem, "already configured") || !status.IsConfiguredOnHost {
 			t.Errorf("%+v", status)
 		}
 		lb1.shutDown()

@@ -17,7 +17,7 @@ func Describe(state *fsm.State, statuses []Status) []api.FloatingIP {
 		for _, replica := range statuses {
 			s := replica.Address(f.Address)
 			f.Replicas = append(f.Replicas, api.FloatingIPReplica{Name: replica.Name, Interface: s.Interface, Holds: s.Holds,
-				Eligible: s.Eligible, Problem: s.Problem, Conflict: s.Conflict, IsConfiguredOnHost: IsConfiguredOnHost(s.Problem)})
+				Eligible: s.Eligible, Problem: s.Problem, Conflict: s.Conflict, IsConfiguredOnHost: s.IsConfiguredOnHost})
 			if s.Holds {
 				f.Holder = replica.Name
 				holders++
@@ -25,7 +25,7 @@ func Describe(state *fsm.State, statuses []Status) []api.FloatingIP {
 			if s.Draining || s.HandedTo != "" {
 				moving = true
 			}
-			if s.Conflict != "" || IsConfiguredOnHost(s.Problem) {
+			if s.Conflict != "" || s.IsConfiguredOnHost {
 				conflict = true
 			}
 		}

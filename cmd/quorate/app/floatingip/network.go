@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -47,11 +46,8 @@ type link struct {
 	floating []netip.Addr     // the addresses that have the form in which an Agent adds them
 }
 
-const alreadyConfigured = "the address is already configured on"
-
-// IsConfiguredOnHost reports whether an AddressStatus.Problem means that the replica's host has the
-// address in its own network configuration. The text is the same in all versions.
-func IsConfiguredOnHost(problem string) bool { return strings.HasPrefix(problem, alreadyConfigured) }
+// errConfiguredOnHost means that the host has the address in its own network configuration.
+var errConfiguredOnHost = errors.New("the address is already configured")
 
 // findLink returns the link for ip: the named one or, if name is empty, the one with the most
 // specific subnet that contains ip. The error explains why the host cannot hold ip.
@@ -64,7 +60,7 @@ func findLink(links []link, ip netip.Addr, name string) (link, error) {
 		}
 		for _, p := range l.prefixes {
 			if p.Addr() == ip {
-				return link{}, fmt.Errorf("%s %s: remove it there, or choose an unused address", alreadyConfigured, l.name)
+				return link{}, fmt.Errorf("%w on %s: remove it there, or choose an unused address", errConfiguredOnHost, l.name)
 			}
 			winsTie := p.Bits() == subnet.Bits() && l.up && !found.up
 			better := p.Bits() > subnet.Bits() || winsTie

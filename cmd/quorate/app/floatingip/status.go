@@ -3,6 +3,7 @@ package floatingip
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -40,6 +41,8 @@ type AddressStatus struct {
 	Problem   string `json:"problem,omitempty"`   // why the address is unusable on this host
 	Conflict  string `json:"conflict,omitempty"`  // the MAC address of another host that uses the address
 	Takes     int    `json:"takes,omitempty"`     // how often this process has acquired the address
+
+	IsConfiguredOnHost bool `json:"configured_on_host,omitempty"` // the problem is that the host's own configuration has the address
 
 	// A standby reports what it finds on the address's network.
 	HearsHolder  bool `json:"hears_holder,omitempty"`
@@ -94,7 +97,7 @@ func (a *Agent) publish(stopping bool) (changed bool) {
 	for _, ip := range a.addresses {
 		status := AddressStatus{Address: ip.record.Address, Interface: ip.link.name, Claim: ip.claim, Eligible: ip.eligible && !ip.reach.cutOff,
 			Holds: ip.holds, Draining: ip.handover != nil, HandedTo: ip.handedTo, Problem: textfmt.ErrorText(cmp.Or(ip.problem, ip.reach.problem)), Takes: ip.takes,
-			HearsHolder: ip.reach.hearsHolder, MissesHolder: ip.reach.missesHolder}
+			HearsHolder: ip.reach.hearsHolder, MissesHolder: ip.reach.missesHolder, IsConfiguredOnHost: errors.Is(ip.problem, errConfiguredOnHost)}
 		if ip.conflict {
 			status.Conflict = cmp.Or(ip.other.String(), "unknown")
 		}

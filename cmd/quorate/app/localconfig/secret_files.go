@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+	"syscall"
 	"unicode"
 
 	"github.com/quorate/quorate/admin"
@@ -20,10 +21,11 @@ import (
 // CheckFiles reads the secret and token files of a configuration in the same way as a replica. The
 // error has one line for each invalid file, with its position in the configuration.
 func CheckFiles(c *config.Config) error {
-	wrong := map[string]string{}
+	wrong, isDenied := map[string]string{}, map[string]bool{}
 	check := func(err error) {
 		if f, ok := errors.AsType[fileError](err); ok {
 			wrong[f.key] = f.reason
+			isDenied[f.key] = f.isDenied
 		}
 	}
 	_, err := ClusterSecrets(c)
@@ -42,11 +44,19 @@ func CheckFiles(c *config.Config) error {
 	check(err)
 	_, err = tracingHeaders(c)
 	check(err)
-	return c.Refused(wrong)
+	err = c.Refused(wrong)
+	refused, _ := errors.AsType[config.Errors](err)
+	for i, e := range refused.List {
+		refused.List[i].IsDenied = isDenied[e.Key]
+	}
+	return err
 }
 
 // fileError reports an invalid file that a configuration key refers to.
-type fileError struct{ key, file, reason string }
+type fileError struct {
+	key, file, reason string
+	isDenied          bool
+}
 
 func (e fileError) Error() string { return e.key + ": " + e.file + ": " + e.reason }
 
@@ -70,7 +80,7 @@ func ReadKeyFile[T any](key, file string, read func(file string) (T, error)) (T,
 	} else if e, ok := errors.AsType[*fs.PathError](err); ok {
 		reason = e.Err.Error()
 	}
-	return none, Error{Err: fileError{key, file, reason}}
+	return none, Error{Err: fileError{key, file, reason, errors.Is(err, syscall.EACCES)}}
 }
 
 // ClusterSecrets reads cluster.secret_file. It returns nil if the key is not set.

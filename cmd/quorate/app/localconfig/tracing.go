@@ -1,7 +1,7 @@
 package localconfig
 
 import (
-	"fmt"
+	"errors"
 	"net/http"
 	"strings"
 
@@ -27,22 +27,20 @@ func TracingSettings(c *config.Config, version string) (s tracing.Settings, err 
 
 // tracingHeaders reads tracing.headers_file. Its errors do not quote a line, which can be a credential.
 func tracingHeaders(c *config.Config) (http.Header, error) {
-	const key = "tracing.headers_file"
-	file, headers := c.Tracing.HeadersFile, http.Header{}
-	if file == "" {
-		return nil, nil
-	}
-	text, err := textfile.Text(file)
-	if err != nil {
-		return nil, fileError{key, file, err.Error()}
-	}
-	for n, line := range textfile.Lines(text) {
-		name, value, _ := strings.Cut(line, ":")
-		value = strings.TrimSpace(value)
-		if value == "" || !http1.ValidFieldName(name) || !http1.ValidFieldValue(value) {
-			return nil, fileError{key, file, fmt.Sprintf("line %d: expected NAME: VALUE", n)}
+	return ReadKeyFile("tracing.headers_file", c.Tracing.HeadersFile, func(file string) (http.Header, error) {
+		text, err := textfile.Text(file)
+		if err != nil {
+			return nil, err
 		}
-		headers.Add(name, value)
-	}
-	return headers, nil
+		headers := http.Header{}
+		for n, line := range textfile.Lines(text) {
+			name, value, _ := strings.Cut(line, ":")
+			value = strings.TrimSpace(value)
+			if value == "" || !http1.ValidFieldName(name) || !http1.ValidFieldValue(value) {
+				return nil, &textfile.ContentError{Path: file, Line: n, Err: errors.New("expected NAME: VALUE")}
+			}
+			headers.Add(name, value)
+		}
+		return headers, nil
+	})
 }

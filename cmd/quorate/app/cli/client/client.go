@@ -12,12 +12,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	account "os/user"
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -207,6 +208,8 @@ func (c *Client) sendRequest(ctx context.Context, request endpoint.Request) (*ht
 	if err := c.selectAddress(ctx); err != nil {
 		return nil, err
 	}
+	var hasResponded atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { hasResponded.Store(true) }})
 	r, err := request.HTTP(ctx, c.base)
 	if err != nil {
 		return nil, exit.Usage(err)
@@ -222,6 +225,9 @@ func (c *Client) sendRequest(ctx context.Context, request endpoint.Request) (*ht
 			return nil, textfmt.WithHint(fmt.Errorf("%s: %s, so the change may or may not have been applied", c.Addr, what),
 				"Run `quorate events` to check whether it was applied. "+hintOtherReplica)
 		}
+	}
+	if err != nil && hasResponded.Load() && ctx.Err() == nil && !os.IsTimeout(err) {
+		return nil, textfmt.WithHint(fmt.Errorf("%s did not send an HTTP response", c.Addr), hintAdminPort)
 	}
 	if err != nil {
 		return nil, c.connectionError(err)
@@ -271,8 +277,6 @@ func (c *Client) connectionError(err error) error {
 		return c.timeoutError(c.HTTP.Timeout)
 	case errors.Is(err, io.EOF):
 		return textfmt.WithHint(fmt.Errorf("%s did not send an HTTP response", c.Addr), hintAdminPort+". If the address is right, the replica may have stopped")
-	case strings.Contains(err.Error(), "malformed HTTP"):
-		return textfmt.WithHint(fmt.Errorf("%s did not send an HTTP response", c.Addr), hintAdminPort)
 	}
 	for {
 		inner := errors.Unwrap(err)

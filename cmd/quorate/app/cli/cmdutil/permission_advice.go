@@ -8,7 +8,6 @@ import (
 	account "os/user"
 	"path/filepath"
 	"strconv"
-	"syscall"
 
 	"github.com/quorate/quorate/cmd/quorate/app/cli/client"
 	"github.com/quorate/quorate/config"
@@ -35,7 +34,7 @@ func addPermissionAdvice(err error, reader, me string) {
 		return
 	}
 	for i := range all.List {
-		if x := &all.List[i]; x.Advice == "" && x.Value != "" && x.Rule == syscall.EACCES.Error() {
+		if x := &all.List[i]; x.Advice == "" && x.Value != "" && x.IsDenied {
 			x.Advice = permissionAdvice(x.Value, reader, me)
 		}
 	}

@@ -23,7 +23,7 @@ func TestUnreadableFileGetsPermissionAdvice(t *testing.T) {
 		"ops":     "This command runs as ops, so try it with sudo. User quorate must be able to read it: chown quorate: " + file,
 	} {
 		all := config.Errors{List: []config.Error{
-			{Key: "cluster.secret_file", Value: file, Rule: "permission denied"},
+			{Key: "cluster.secret_file", Value: file, Rule: "other words", IsDenied: true},
 			{Key: "cluster.tls.ca_file", Value: file, Rule: "has no PEM certificate"},
 		}}
 		addPermissionAdvice(all, "quorate", me)
