@@ -35,6 +35,7 @@ func inputWith(table *route.Table) *Input {
 		OpenRules: FindOpenRules(table, testTime, nil),
 		Now:       testTime, Table: table, Members: []raftnode.Member{member("lb1"), member("lb2")},
 		State:        table.State(),
+		FloatingIPs:  floatingip.Describe(table.State(), nil),
 		Self:         api.Self{ID: "lb1", Name: "lb1", Ready: true},
 		Config:       new(config.Config),
 		LatestConfig: new(config.Config),

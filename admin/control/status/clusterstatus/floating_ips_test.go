@@ -41,8 +41,8 @@ func TestFloatingIPStatus(t *testing.T) {
 		{status{Holds: true}, status{Problem: "no listener"}, nil, "active"}, // lb2 is a witness
 		{status{Holds: true}, status{Holds: true}, nil, "conflict floating_ip_conflict"},
 		{status{Conflict: "02:01"}, status{Conflict: "02:01"}, nil, "conflict floating_ip_unassigned floating_ip_conflict"},
-		{status{Problem: "the address is already configured on eth0"}, status{}, nil, "conflict floating_ip_unassigned floating_ip_unusable floating_ip_conflict"},
-		{status{Holds: true}, status{Problem: "the address is already configured on lo"}, nil, "conflict floating_ip_conflict"},
+		{status{Problem: "the address is already configured on eth0", IsConfiguredOnHost: true}, status{}, nil, "conflict floating_ip_unassigned floating_ip_unusable floating_ip_conflict"},
+		{status{Holds: true}, status{Problem: "the address is already configured on lo", IsConfiguredOnHost: true}, nil, "conflict floating_ip_conflict"},
 		{status{Holds: true}, status{}, []fsm.Command{worker}, "active floating_ip_worker"},
 	} {
 		state := floatingState(t, x.commands...)
@@ -80,8 +80,8 @@ func TestEachReplicaThatCannotHoldAnAddressIsReported(t *testing.T) {
 		Replicas: []api.FloatingIPReplica{{Name: "lb1", Problem: "no link"}, {Name: "lb2", Problem: "no link"}}}}
 	const detail = "cannot hold the floating IP " + floatingAddress + ": no link"
 	wantEqual(t, "problems", floatingIPProblems(a), []api.Problem{
-		{Code: problem.FloatingIPUnusable, Replica: "lb1", Detail: detail},
-		{Code: problem.FloatingIPUnusable, Replica: "lb2", Detail: detail},
+		{Code: problem.FloatingIPUnusable, Replica: "lb1", Key: floatingAddress, Detail: detail},
+		{Code: problem.FloatingIPUnusable, Replica: "lb2", Key: floatingAddress, Detail: detail},
 	})
 }
 
@@ -93,7 +93,7 @@ func TestRecordedHolderCountsOnlyIfItReportsTheAddress(t *testing.T) {
 func TestOnlyARegisteredWorkerWithTheFloatingIPIsAProblem(t *testing.T) {
 	s := shop.settings(func(s *fsm.Settings) { s.FloatingIPs = []string{"10.0.0.1"} }).then(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
 	wantEqual(t, "problems", floatingIPProblems(analyze(inputOf(s.state(t)))), []api.Problem{
-		{Code: problem.FloatingIPUnassigned, Detail: "no reachable replica holds the floating IP 10.0.0.1"},
-		{Code: problem.FloatingIPWorker, Detail: "worker w2 is registered with the floating IP 10.0.0.1"},
+		{Code: problem.FloatingIPUnassigned, Key: "10.0.0.1", Detail: "no reachable replica holds the floating IP 10.0.0.1"},
+		{Code: problem.FloatingIPWorker, Key: "w2", Detail: "worker w2 is registered with the floating IP 10.0.0.1"},
 	})
 }

@@ -25,7 +25,7 @@ func TestListenerIsEmptyIfItHasOnlyACMEWithoutHosts(t *testing.T) {
 		{Address: ":445", TLS: &config.TrafficTLS{ACME: true, CertFile: "a.pem"}},
 		{Address: ":446", TLS: &config.TrafficTLS{ACME: true, Certificates: []config.Certificate{{}}}},
 	}
-	wantEqual(t, "without hosts", emptyListenerProblems(analyze(in)), []api.Problem{{Code: problem.ACMENoCertificate, Replica: "lb1",
+	wantEqual(t, "without hosts", emptyListenerProblems(analyze(in)), []api.Problem{{Code: problem.ACMENoCertificate, Replica: "lb1", Key: ":443",
 		Detail: "has no certificate for :443: set shared.acme.hosts with quorate config apply"}})
 	in.State = shop.settings(withACMEHost).state(t)
 	wantEqual(t, "with hosts in the state", emptyListenerProblems(analyze(in)), nil)
