@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/whatif"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -151,7 +151,7 @@ func (s *Server) tryChangeSettings(c *call, q *api.SettingsRequest, text []byte)
 		commands[0].Reason = cmp.Or(q.Reason, commands[0].Reason)
 		st.Guard(&commands[0])
 	}
-	after, rejection := whatif.Preview(st, commands) // once, so that all checks share its routing table
+	after, rejection := sharedsettings.Preview(st, commands) // once, so that all checks share its routing table
 	if len(commands) > 0 || q.DryRun {
 		out.Doubts = append(out.Doubts, s.cfg.Operate.Doubts(st, after, commands)...)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -52,7 +52,7 @@ func (c *cluster) withSettingsChanges(o admin.Operations) admin.Operations {
 	}
 	o.Unmet = func(*fsm.Settings) []string { return nil }
 	o.Doubts = func(_, _ *fsm.State, _ []fsm.Command) []string { return nil }
-	o.Hazards = sharedsettings.Hazards
+	o.Hazards = whatif.Hazards
 	o.Fixed.Hazards = func(_ []byte, _, _ *fsm.State) []*endpoint.Error { return nil }
 	o.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []api.SettingChange, error) {
 		return nil, nil, nil

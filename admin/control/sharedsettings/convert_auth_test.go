@@ -17,7 +17,7 @@ func TestAuthAndRateLimitSurviveReplication(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := cfg.Shared.Rules[0]
-		if got := ruleInFile(replicateRule(t, ruleInLog(want)).Settings().Rules[0]); !reflect.DeepEqual(got, want) {
+		if got := RuleInFile(replicateRule(t, ruleInLog(want)).Settings().Rules[0]); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: after replication the rule is %+v", rule, got)
 		}
 	}

@@ -56,8 +56,8 @@ func ruleInLog(r config.Rule) fsm.Rule {
 	return log
 }
 
-// ruleInFile is the inverse of ruleInLog.
-func ruleInFile(r fsm.Rule) config.Rule {
+// RuleInFile is the inverse of ruleInLog.
+func RuleInFile(r fsm.Rule) config.Rule {
 	file := config.Rule{
 		Hosts: r.Hosts, PathPrefix: r.PathPrefix, Action: r.Action, Balancer: r.Balancer, Status: r.Status, To: r.To,
 		Path: r.Path, Ports: r.Ports, Methods: r.Methods, Scheme: r.Scheme, KeepPath: r.KeepPath,

@@ -84,7 +84,7 @@ func TestRuleKeyTablesAgree(t *testing.T) {
 		configured := cfg.Shared.Rules[0]
 		state := replicateRule(t, ruleInLog(configured))
 		replicated := state.Settings().Rules[0]
-		if got := ruleInFile(replicated); !reflect.DeepEqual(got, configured) {
+		if got := RuleInFile(replicated); !reflect.DeepEqual(got, configured) {
 			t.Errorf("%s: after replication the rule is %+v, want %+v", key, got, configured)
 		}
 		for _, f := range reflect.VisibleFields(reflect.TypeFor[fsm.Rule]()) {

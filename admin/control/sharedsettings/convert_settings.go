@@ -99,7 +99,7 @@ func ToConfig(s *fsm.Settings) config.Shared {
 	h.WaitWorker = secondsInFile(s.WaitWorker)
 	h.Rules = slices.Grow(h.Rules, len(s.Rules))
 	for _, r := range s.Rules {
-		h.Rules = append(h.Rules, ruleInFile(r))
+		h.Rules = append(h.Rules, RuleInFile(r))
 	}
 	for _, a := range s.Applications {
 		h.Applications = append(h.Applications, applicationInFile(a))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sort"
 
-	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy"
@@ -27,7 +26,7 @@ func CheckShared(c *config.Config) error {
 	if err := CheckEntrySize(cmds); err != nil {
 		return c.Refused(map[string]string{"shared.workers": err.Error()})
 	}
-	if _, err := whatif.Preview(emptyNewestState(), cmds); err != nil {
+	if _, err := Preview(emptyNewestState(), cmds); err != nil {
 		return c.Refused(map[string]string{"shared": "the cluster would reject this configuration: " + err.Error()})
 	}
 	return nil
@@ -113,9 +112,10 @@ func CheckEntrySize(cmds []fsm.Command) error {
 
 // PreviewTable returns the routing table of a cluster that is formed from c, without any workers.
 // c must have passed CheckShared.
-func PreviewTable(c *config.Config) *route.Table { return proxy.TableOf(previewState(c)) }
+func PreviewTable(c *config.Config) *route.Table { return proxy.TableOf(PreviewState(c)) }
 
-func previewState(c *config.Config) *fsm.State {
+// PreviewState returns the state of such a cluster.
+func PreviewState(c *config.Config) *fsm.State {
 	state, _ := fsm.Preview(emptyNewestState(), formCommand(c))
 	return state
 }

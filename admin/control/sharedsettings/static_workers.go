@@ -194,3 +194,12 @@ func BootstrapWorkerCommands(c *config.Config) (cmds []fsm.Command) {
 	}
 	return cmds
 }
+
+// Workers returns shared.workers of a configuration text that PlanStaticWorkers has accepted.
+func (b *Bodies) Workers(text []byte) []config.Worker {
+	conf, err := b.load(text)
+	if err != nil {
+		return nil
+	}
+	return conf.Shared.Workers
+}

@@ -2,88 +2,115 @@ package whatif
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/zones"
+	"github.com/quorate/quorate/proxy"
 )
 
-const (
-	maxApplications = 100 // with a warning of their own
-	maxNames        = 10  // in one warning
-)
+// maxWarnings is the number of warnings of each kind that are reported.
+const maxWarnings = 3
 
-// warnings describes the comparison. isComplete is false if there were too many samples.
-func (c *comparison) warnings(isComplete bool) []string {
-	list := append(balancerWarnings(c.before.State(), c.after.State()), c.diversionWarnings()...)
-	if !isComplete {
-		list = append(list, "there are too many host names and paths to check them all; change fewer sites at once, or check with `quorate why URL`")
+// Warnings returns warnings about probably unintended effects of the shared settings of s, to which
+// the commands have led. They depend on the registered workers, so the configuration check cannot
+// find them.
+func Warnings(before, s *fsm.State, commands []fsm.Command) []string {
+	return slices.Concat(Of(before, s).Warnings, MismatchWarnings(before, s), accessWarnings(before, s), balancerWarnings(s),
+		unpublishedWarnings(before, s), signInWarnings(s), applicationWarnings(s), listedHostWarnings(before, s), zoneWarnings(s),
+		CatchAllWarnings(s, commands), IgnoredHostsWarnings(s, commands))
+}
+
+// unpublishedWarnings reports the applications that lose requests because the change names their balancer, or no longer
+// publishes them under a host.
+func unpublishedWarnings(before, after *fsm.State) (list []string) {
+	was, is := before.Settings(), after.Settings()
+	if was.UseAlias == is.UseAlias && reflect.DeepEqual(was.Rules, is.Rules) {
+		return nil
 	}
-	for i := range list {
-		list[i] = "shared.sites: " + list[i]
+	found := proxy.PreviewTableOf(before).NewlyUnpublished(proxy.PreviewTableOf(after))
+	for _, x := range found[:min(maxWarnings, len(found))] {
+		list = append(list, fmt.Sprintf("some requests that %s now serves will receive 404, because %s. %s", x.Application, x.Cause, x.Remedy))
 	}
 	return list
 }
 
-// balancerWarnings reports the balancers that lose their last site, and those that get their first one without a worker.
-func balancerWarnings(before, after *fsm.State) (list []string) {
-	var removed, vacant []string
-	for _, site := range before.Settings().Sites {
-		if len(after.SitesOf(site.Balancer)) == 0 {
-			removed = append(removed, site.Hosts[0]+site.Path+" ("+site.Balancer+")")
+// zoneWarnings reports the workers that shared.zones leaves without a zone, and those that name an
+// unknown one. The latter keep working for now.
+func zoneWarnings(s *fsm.State) (list []string) {
+	if len(s.Settings().Zones) == 0 {
+		return nil
+	}
+	zoneMap := zones.NewMap(s.Settings().Zones)
+	var misnamed, unassigned []string
+	for _, n := range s.Nodes() {
+		switch named := n.Config.Zone; {
+		case n.Removed != 0:
+		case named != "" && !zoneMap.Has(named):
+			misnamed = append(misnamed, string(n.Route)+" ("+named+")")
+		case zoneMap.OfWorker(n.Placement()) == "":
+			unassigned = append(unassigned, string(n.Route))
 		}
 	}
-	hasWorker := appid.HTTPBalancers(after)
-	for _, site := range after.Settings().Sites {
-		if len(before.SitesOf(site.Balancer)) == 0 && !hasWorker[site.Balancer] {
-			vacant = append(vacant, site.Hosts[0]+site.Path+" ("+site.Balancer+")")
-		}
+	if len(misnamed) > 0 {
+		list = append(list, "shared.zones: lacks the zone named by "+textfmt.Some(misnamed, maxWarnings)+
+			"; the name has no effect, and an agent that uses it cannot register again once it has stopped")
 	}
-	if removed != nil {
-		list = append(list, "no longer declares "+textfmt.Some(removed, maxNames)+"; a balancer without a site is selected by its workers' aliases")
-	}
-	if vacant != nil {
-		list = append(list, "no worker belongs to the balancer of "+textfmt.Some(vacant, maxNames)+", so clients receive 503 until one registers")
+	if len(unassigned) > 0 {
+		list = append(list, "shared.zones: no network contains "+textfmt.Some(unassigned, maxWarnings)+
+			"; a worker without a zone receives new sessions from all replicas")
 	}
 	return list
 }
 
-// diversionWarnings returns one warning for each application that loses requests.
-func (c *comparison) diversionWarnings() (list []string) {
-	type application struct{ balancer, context string }
-	var order []application
-	addresses := map[application][]address{}
-	for _, d := range c.diversions {
-		app := application{d.balancer(), d.context()}
-		known := addresses[app]
-		if known == nil {
-			order = append(order, app)
-		}
-		// The diversions are sorted, so an application's whole path precedes its parts.
-		if known == nil || known[len(known)-1] != (address{d.host, app.context}) {
-			addresses[app] = append(known, d.address)
+// applicationWarnings reports the items of shared.applications that match no worker, which usually
+// indicates a typing error. It reports nothing until the first application is deployed.
+func applicationWarnings(s *fsm.State) (list []string) {
+	items := s.Settings().Applications
+	deployed, matched := map[fsm.Path]bool{}, make([]bool, len(items))
+	for _, n := range s.Nodes() {
+		for _, v := range n.VHosts {
+			for k := range v.Contexts {
+				path := v.Contexts[k].Path
+				deployed[path] = true
+				for i := range s.MatchingApplications(path, v.Aliases, n.Config.Balancer) {
+					matched[i] = true
+				}
+			}
 		}
 	}
-	for _, app := range order[:min(len(order), maxApplications)] {
-		list = append(list, fmt.Sprintf("%s in the balancer %s no longer receives the requests for %s", app.context, app.balancer, describeAddresses(addresses[app])))
+	for i := range items {
+		if matched[i] || len(deployed) == 0 {
+			continue
+		}
+		why := "no worker has registered this context path"
+		if deployed[fsm.Path(items[i].Context)] {
+			why = "no worker of this context path matches the item's hosts and balancer"
+		}
+		list = append(list, fmt.Sprintf("shared.applications[%d]: %s: %s; see `quorate contexts`", i, strings.ToValidUTF8(items[i].Context, "?"), why))
 	}
-	if more := len(order) - maxApplications; more > 0 {
-		list = append(list, "the same applies to "+textfmt.Plural(more, "more application", "more applications"))
+	if more := len(list) - maxWarnings; more > 0 {
+		list = append(list[:maxWarnings], "shared.applications: no worker matches "+textfmt.Plural(more, "more item", "more items"))
 	}
 	return list
 }
 
-func describeAddresses(list []address) string {
-	isUnnamed := func(a address) bool { return a.host == otherHosts || !appid.IsSiteName(a.host) }
-	var names []string
-	for _, a := range list {
-		if !isUnnamed(a) {
-			names = append(names, a.String())
+// balancerWarnings reports the balancers of rules that have no workers.
+func balancerWarnings(s *fsm.State) (list []string) {
+	rules := s.Settings().Rules
+	missing := map[string]bool{}
+	hasWorker := appid.HTTPBalancers(s)
+	for i, r := range rules {
+		name := fsm.Lower(r.Balancer)
+		isUnknown := name != "" && !hasWorker[name] && s.SitesOf(name) == nil
+		if isUnknown && !missing[name] && len(missing) < maxWarnings {
+			missing[name] = true
+			list = append(list, fmt.Sprintf("shared.rules[%d].balancer: %s: no worker belongs to this balancer, so clients receive %d", i, strings.ToValidUTF8(r.Balancer, "?"), s.Settings().NoContextStatus))
 		}
 	}
-	if slices.ContainsFunc(list, isUnnamed) {
-		names = append(names, "undeclared host names")
-	}
-	return textfmt.Some(names, maxNames)
+	return list
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -55,7 +56,7 @@ func TestMoveIsRefusedIfItAffectsClients(t *testing.T) {
 		"a losing version":            {two.rollOut(t, "/", fsm.RolloutRollBack, fsm.RolloutFinish), "the live version of / would not follow"},
 	} {
 		s := c.move("blue", "green").state(t)
-		if got := CheckMove(s, s.Rolls()[0]); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		if got := whatif.CheckMove(s, s.Rolls()[0]); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/sharedsettings"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/proxy/route"
@@ -18,7 +18,7 @@ const openRuleCostPerSecond = 2000
 
 // OpenRules is the result of a search for access rules that do not protect.
 type OpenRules struct {
-	list        []sharedsettings.OpenRule
+	list        []whatif.OpenRule
 	settings    *fsm.Settings
 	from, until time.Time // the period in which changes of the workers cause no new search
 }
@@ -30,7 +30,7 @@ func FindOpenRules(t *route.Table, now time.Time, previous *OpenRules) *OpenRule
 	if previous != nil && settings == previous.settings && !now.Before(previous.from) && now.Before(previous.until) {
 		return previous
 	}
-	list, cost := sharedsettings.OpenRules(t)
+	list, cost := whatif.OpenRules(t)
 	return &OpenRules{list, settings, now, now.Add(time.Duration(cost/openRuleCostPerSecond) * time.Second)}
 }
 

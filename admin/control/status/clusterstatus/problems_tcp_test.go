@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/proxy/route"
@@ -49,7 +50,7 @@ func TestTCPListenersAndWorkersMustMatch(t *testing.T) {
 func TestTCPWorkersCannotMoveToAnotherBalancer(t *testing.T) {
 	s := scenario{}.tcpWorker("t1", "db").state(t)
 	roll := fsm.Roll{Path: "/tcp:db", Balancer: "db", ToBalancer: "other", Workers: []fsm.RollWorker{{Route: "t1"}}}
-	if why := CheckMove(s, &roll); !strings.Contains(why, "their listeners name the balancer") {
+	if why := whatif.CheckMove(s, &roll); !strings.Contains(why, "their listeners name the balancer") {
 		t.Errorf("got %q", why)
 	}
 }

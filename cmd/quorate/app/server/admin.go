@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/admin/control/status/stateview"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/config"
@@ -38,7 +38,7 @@ func (s *Server) openAdmin() error {
 		HasTwin:          func(worker string) bool { return s.workers.view().HasTwin(fsm.JVMRoute(worker)) },
 		Impact:           s.workers.impact,
 		CheckKeep:        s.workers.checkKeep,
-		CheckMove:        clusterstatus.CheckMove,
+		CheckMove:        whatif.CheckMove,
 		Responds:         s.proxy.Responds,
 		Failed:           s.workers.failedFor,
 		Rollout:          s.describeRolloutWithWarnings,

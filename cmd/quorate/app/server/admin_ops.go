@@ -62,11 +62,13 @@ func (o operator) operations() admin.Operations {
 		Unconfirmed: o.awaitApplied,
 		Settle:      o.mergeSettings,
 		Unmet:       o.unmetNeeds,
-		Doubts:      sharedsettings.Warnings,
+		Doubts:      whatif.Warnings,
 		Hazards:     o.hazards,
 		Backup:      o.backup,
 		Restore:     o.restore,
-		Fixed:       admin.Fixed{Add: o.addStaticWorker, Arrange: o.bodies.PlanStaticWorkers, Hazards: o.bodies.CatchAllHazards, Together: o.proposePreviewed},
+		Fixed: admin.Fixed{Add: o.addStaticWorker, Arrange: o.bodies.PlanStaticWorkers, Hazards: func(text []byte, before, after *fsm.State) []*endpoint.Error {
+			return whatif.CatchAllHazards(o.bodies.Workers(text), before, after)
+		}, Together: o.proposePreviewed},
 	}
 }
 
@@ -214,7 +216,7 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, id appid.ID) 
 
 // hazards implements admin.Operations.Hazards.
 func (o operator) hazards(before, after *fsm.State) []*endpoint.Error {
-	return append(sharedsettings.Hazards(before, after), sharedsettings.TCPHazards(o.latestCfg().Traffic.Listeners, before, after)...)
+	return append(whatif.Hazards(before, after), whatif.TCPHazards(o.latestCfg().Traffic.Listeners, before, after)...)
 }
 
 // unmetNeeds lists what the rules need but this replica lacks, in its configuration or on its disk.
@@ -261,7 +263,7 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 // none is proposed.
 func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []fsm.Command, by, source string, dry bool) (uint64, error) {
 	admin.SetAuthor(cmds, o.name, by, source)
-	if _, refusal := whatif.Preview(now, cmds); refusal != nil {
+	if _, refusal := sharedsettings.Preview(now, cmds); refusal != nil {
 		return 0, cmp.Or(checkEntrySize(cmds), refusal)
 	}
 	return o.proposePreviewed(ctx, cmds, dry)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/sharedsettings"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -63,7 +64,7 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 		}
 		commands := sharedsettings.RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))
 		if omitsHosts {
-			if err := sharedsettings.CheckCatchAll(now, w, commands); err != nil {
+			if err := whatif.CheckCatchAll(now, w, commands); err != nil {
 				return out, err
 			}
 		}
@@ -72,8 +73,8 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 			return out, err
 		}
 		out.Replaced = known
-		out.Warnings = sharedsettings.CatchAllWarnings(now, commands)
-		out.Warnings = append(out.Warnings, sharedsettings.IgnoredHostsWarnings(now, commands)...)
+		out.Warnings = whatif.CatchAllWarnings(now, commands)
+		out.Warnings = append(out.Warnings, whatif.IgnoredHostsWarnings(now, commands)...)
 	}
 	out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name))
 	if o.needsTLS(ctx, w) {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin/control/sharedsettings"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/cmd/quorate/app/cli/cmdutil"
 	"github.com/quorate/quorate/cmd/quorate/app/cli/exit"
 	"github.com/quorate/quorate/cmd/quorate/app/cli/view"
@@ -149,7 +150,7 @@ func compareWithCluster(ctx context.Context, g *cmdutil.Globals, conf *config.Co
 // describeOpenRules returns a warning for each access rule that would not protect in a cluster that is formed from conf.
 func describeOpenRules(conf *config.Config) (warnings []string) {
 	const maxWarnings = 10
-	list := sharedsettings.OpenRulesOfFile(conf)
+	list := whatif.OpenRulesOfFile(conf)
 	source := settingsSource{Config: conf}
 	for _, x := range list[:min(len(list), maxWarnings)] {
 		warnings = append(warnings, source.placeOf(fmt.Sprintf("shared.rules[%d]", x.Rule))+x.String())

@@ -1,4 +1,4 @@
-package sharedsettings
+package whatif
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -31,13 +32,9 @@ func CheckCatchAll(s *fsm.State, w config.Worker, commands []fsm.Command) error 
 
 // CatchAllHazards is like CheckCatchAll for shared.workers in a configuration text, which leads from one state
 // to the other.
-func (b *Bodies) CatchAllHazards(text []byte, before, after *fsm.State) (list []*endpoint.Error) {
-	conf, err := b.load(text)
-	if err != nil || len(conf.Shared.Workers) == 0 {
-		return nil // PlanStaticWorkers has reported the error
-	}
+func CatchAllHazards(workers []config.Worker, before, after *fsm.State) (list []*endpoint.Error) {
 	check := newCatchAllCheck(before, after)
-	for i, w := range conf.Shared.Workers {
+	for i, w := range workers {
 		if len(w.Hosts) > 0 || len(list) == maxWarnings {
 			continue
 		}
@@ -80,7 +77,7 @@ func newCatchAllCheck(before, after *fsm.State) *catchAllCheck {
 			c.listers = append(c.listers, now)
 		}
 		for _, v := range n.AsRegistered().VHosts {
-			if !slices.Contains(v.Aliases, EveryHost) {
+			if !slices.Contains(v.Aliases, sharedsettings.EveryHost) {
 				continue
 			}
 			for _, context := range v.Contexts {
@@ -130,7 +127,7 @@ func (c *catchAllCheck) hostsReaching(w config.Worker, context string, hosts []s
 		return hosts
 	}
 	setUp := []fsm.Command{{Op: fsm.OpSchema, Version: c.after.Schema()}, {Op: fsm.OpForm, ClusterID: "preview"}, {Op: fsm.OpSettings, Settings: c.after.Settings()}}
-	alone := proxy.TableOf(fsm.New().PreviewAll(append(setUp, RegistrationCommands(w, nil)...)))
+	alone := proxy.TableOf(fsm.New().PreviewAll(append(setUp, sharedsettings.RegistrationCommands(w, nil)...)))
 	return slices.DeleteFunc(hosts, func(host string) bool {
 		f := route.NewFacts(strings.Replace(host, "*", "-", 1), path, nil)
 		f.Client = route.SampleClient

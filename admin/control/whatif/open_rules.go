@@ -1,4 +1,4 @@
-package sharedsettings
+package whatif
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -13,7 +14,7 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// This file finds and describes the access rules that do not protect. hazards.go compares them before and after a change.
+// This file finds and describes the access rules that do not protect. access_hazards.go compares them before and after a change.
 
 // An OpenRule is an access key of a rule that never takes effect, or that clients can avoid with another URL.
 type OpenRule struct {
@@ -49,7 +50,7 @@ func OpenRulesOfFile(c *config.Config) []OpenRule {
 	if len(c.Shared.Rules) == 0 {
 		return nil
 	}
-	list, _ := OpenRules(proxy.TableOf(previewState(c).PreviewAll(BootstrapWorkerCommands(c))))
+	list, _ := OpenRules(proxy.TableOf(sharedsettings.PreviewState(c).PreviewAll(sharedsettings.BootstrapWorkerCommands(c))))
 	return list
 }
 
@@ -65,10 +66,7 @@ func findOpenRules(t *route.Table, search *route.BypassSearch) (list []OpenRule)
 
 // openByRulesAlone returns the open rules that do not depend on the workers.
 func openByRulesAlone(s *fsm.State) (list []OpenRule) {
-	rules := make([]config.Rule, len(s.Settings().Rules))
-	for i, r := range s.Settings().Rules {
-		rules[i] = ruleInFile(r)
-	}
+	rules := sharedsettings.ToConfig(s.Settings()).Rules
 	for _, x := range config.OverriddenRestrictions(rules) {
 		list = append(list, OpenRule{
 			Rule: x.Rule, Key: x.Key,

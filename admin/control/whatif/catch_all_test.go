@@ -1,10 +1,11 @@
-package sharedsettings
+package whatif
 
 import (
 	"cmp"
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/statetest"
@@ -28,7 +29,7 @@ func TestStaticWorkerWithoutHostsNamesTheSitesThatItAffects(t *testing.T) {
 			fsm.Command{Op: fsm.OpConfig, Route: "shop-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
 			fsm.Command{Op: fsm.OpEnable, Route: "shop-1", Aliases: []string{c.alias}, Contexts: []fsm.Path{c.path}})
 		w := config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Hosts: c.hosts}
-		got := strings.Join(warningsAfter(s, RegistrationCommands(w.Canonical("mycluster"), nil)), "\n")
+		got := strings.Join(warningsAfter(s, sharedsettings.RegistrationCommands(w.Canonical("mycluster"), nil)), "\n")
 		if (got != "") != c.warns || strings.Contains(got, "for /api of shop.example") != c.warns {
 			t.Errorf("%s: got %q", name, got)
 		}
@@ -44,7 +45,7 @@ func TestDeclaredSiteEndsTheWarningAboutAStaticWorker(t *testing.T) {
 			fsm.Command{Op: fsm.OpEnable, Route: "shop-1", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/"}},
 			fsm.Command{Op: fsm.OpSettings, Settings: &settings})
 		w := config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Balancer: "api"}
-		if got := CatchAllWarnings(s, RegistrationCommands(w, nil)); len(got) > 0 {
+		if got := CatchAllWarnings(s, sharedsettings.RegistrationCommands(w, nil)); len(got) > 0 {
 			t.Errorf("with a site for %s: got %q", balancer, got)
 		}
 	}
@@ -90,14 +91,14 @@ func TestStaticWorkerWithoutHostsMustNotShareANamedSite(t *testing.T) {
 			fsm.Command{Op: fsm.OpConfig, Route: "shop-1", Config: &fsm.NodeConfig{Balancer: "shop", Type: "http", Host: "10.0.0.1", Port: 80}},
 			fsm.Command{Op: fsm.OpEnable, Route: "shop-1", Aliases: []string{cmp.Or(c.alias, "shop.example")}, Contexts: []fsm.Path{"/"}})
 		if c.exists {
-			before = before.PreviewAll(RegistrationCommands(existing, nil))
+			before = before.PreviewAll(sharedsettings.RegistrationCommands(existing, nil))
 		}
-		bodies, text := new(Bodies), []byte("shared: {workers: ["+c.workers+"]}")
+		bodies, text := new(sharedsettings.Bodies), []byte("shared: {workers: ["+c.workers+"]}")
 		commands, _, err := bodies.PlanStaticWorkers(text, before, &settings)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		got := bodies.CatchAllHazards(text, before, before.PreviewAll(commands))
+		got := CatchAllHazards(bodies.Workers(text), before, before.PreviewAll(commands))
 		if (len(got) > 0) != c.isRefused || (c.isRefused && !strings.HasSuffix(got[0].Detail, " of shop.example")) {
 			t.Errorf("%s: got %v", name, got)
 		}

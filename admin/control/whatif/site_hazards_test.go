@@ -39,7 +39,7 @@ func runHazardCases(t *testing.T, cases map[string]hazardCase) {
 		t.Run(name, func(t *testing.T) {
 			before := withSites(t, withServers(t, statetest.Newest(t), c.workers), c.before, c.rulesBefore)
 			var got []string
-			for _, h := range Hazards(before, withSites(t, before, c.after, c.rulesAfter)) {
+			for _, h := range siteHazards(before, withSites(t, before, c.after, c.rulesAfter)) {
 				got = append(got, h.Field+": "+h.Detail+". "+h.Hint)
 			}
 			if c.want == "" && len(got) > 0 {
@@ -52,7 +52,7 @@ func runHazardCases(t *testing.T, cases map[string]hazardCase) {
 	}
 }
 
-func rules(list ...fsm.Rule) []fsm.Rule { return list }
+func ruleList(list ...fsm.Rule) []fsm.Rule { return list }
 
 func on(hosts string, r fsm.Rule) fsm.Rule {
 	r.Hosts = strings.Split(hosts, ",")
@@ -104,8 +104,8 @@ func TestHostsMustNotReachTheDefaultVirtualHost(t *testing.T) {
 		"the rule in the remedy": {workers: tomcat, before: a, after: "web www.a.example,a.example /", want: `{hosts: ["www.a.example"], request_headers: {set: {Host: a.example}}}`},
 		"an added wildcard":      {workers: tomcat, before: a, after: "web a.example,*.a.example /", want: "*.a.example reach"},
 		"one worker lacks it":    {workers: tomcat + "," + www + ";" + tomcat, before: a, after: added, want: "of w2"},
-		"a rule for one path":    {workers: tomcat, before: a, after: added, rulesAfter: rules(on(www, below("/api", setHost))), want: "default virtual host"},
-		"the rule is deleted":    {workers: tomcat, before: added, after: added, rulesBefore: rules(on(www, setHost)), want: "default virtual host"},
+		"a rule for one path":    {workers: tomcat, before: a, after: added, rulesAfter: ruleList(on(www, below("/api", setHost))), want: "default virtual host"},
+		"the rule is deleted":    {workers: tomcat, before: added, after: added, rulesBefore: ruleList(on(www, setHost)), want: "default virtual host"},
 		"beside an old hazard":   {workers: tomcat, before: added, after: "web a.example,www.a.example,m.a.example /", want: "m.a.example reach"},
 
 		"the alias comes first":        {workers: tomcat + ",WWW.a.example", before: a, after: added},
@@ -113,9 +113,9 @@ func TestHostsMustNotReachTheDefaultVirtualHost(t *testing.T) {
 		"one virtual host":             {workers: "web a.example", before: a, after: added},
 		"the site has localhost":       {workers: "web localhost,a.example b.example", before: a, after: added},
 		"the site has default-host":    {workers: "web default-host,a.example b.example", before: a, after: added},
-		"a redirect":                   {workers: tomcat, before: a, after: added, rulesAfter: rules(on(www, redirect))},
-		"a rejection":                  {workers: tomcat, before: a, after: added, rulesAfter: rules(on(www, reject))},
-		"a rule sets the Host":         {workers: tomcat, before: a, after: added, rulesAfter: rules(on(www, setHost))},
+		"a redirect":                   {workers: tomcat, before: a, after: added, rulesAfter: ruleList(on(www, redirect))},
+		"a rejection":                  {workers: tomcat, before: a, after: added, rulesAfter: ruleList(on(www, reject))},
+		"a rule sets the Host":         {workers: tomcat, before: a, after: added, rulesAfter: ruleList(on(www, setHost))},
 		"an old hazard is reordered":   {workers: tomcat, before: added, after: "blog b.example /; web www.a.example,a.example /"},
 		"a name of a known wildcard":   {workers: tomcat, before: "web a.example,*.a.example /", after: added},
 		"a site without virtual hosts": {workers: tomcat, before: a, after: a + "; web b.example /"},
@@ -125,7 +125,7 @@ func TestHostsMustNotReachTheDefaultVirtualHost(t *testing.T) {
 func TestNewHostsMustNotEscapeAccessRules(t *testing.T) {
 	const a, added, replaced = "web a.example /", "web a.example,www.a.example /", "web www.a.example /"
 	const host, www = "a.example", "www.a.example"
-	guarded := rules(on(host, office))
+	guarded := ruleList(on(host, office))
 	adding := func(want string, list ...fsm.Rule) hazardCase {
 		return hazardCase{before: a, after: added, rulesBefore: list, rulesAfter: list, want: want}
 	}
@@ -149,24 +149,24 @@ func TestNewHostsMustNotEscapeAccessRules(t *testing.T) {
 		"a condition on the host": adding("allow_clients", byCondition),
 		"only the login remains":  adding("shared.rules[1].allow_clients", login, on(host, office)),
 		"a wildcard":              {before: a, after: "web a.example,*.a.example /", rulesBefore: guarded, rulesAfter: guarded, want: "new host *.a.example"},
-		"a replaced name":         {before: a, after: replaced, rulesBefore: guarded, rulesAfter: rules(on(host, redirect), on(host, office)), want: "shared.rules[1]: "},
-		"a site with a path":      {before: "web a.example /wiki", after: "web a.example,b.example /wiki", rulesBefore: rules(on(host, below("/", office))), rulesAfter: rules(on(host, below("/", office))), want: "restricts /wiki"},
-		"a listed host leaves *":  {before: a, after: added, rulesBefore: rules(on("*", office)), rulesAfter: rules(on("*", office), on(www, setHost)), want: "allow_clients"},
+		"a replaced name":         {before: a, after: replaced, rulesBefore: guarded, rulesAfter: ruleList(on(host, redirect), on(host, office)), want: "shared.rules[1]: "},
+		"a site with a path":      {before: "web a.example /wiki", after: "web a.example,b.example /wiki", rulesBefore: ruleList(on(host, below("/", office))), rulesAfter: ruleList(on(host, below("/", office))), want: "restricts /wiki"},
+		"a listed host leaves *":  {before: a, after: added, rulesBefore: ruleList(on("*", office)), rulesAfter: ruleList(on("*", office), on(www, setHost)), want: "allow_clients"},
 		"another balancer's name": {before: a + "; blog www.a.example /", after: added, rulesBefore: guarded, rulesAfter: guarded, want: "new host www.a.example"},
-		"one of two new names":    {before: a, after: "web b.example,c.example /", rulesBefore: guarded, rulesAfter: rules(on("b.example", office)), want: "new host c.example"},
+		"one of two new names":    {before: a, after: "web b.example,c.example /", rulesBefore: guarded, rulesAfter: ruleList(on("b.example", office)), want: "new host c.example"},
 
 		"a rule for all hosts":       adding("", office),
 		"a rejected host":            adding("", on(host, reject)),
 		"a rule for another host":    adding("", on("b.example", office)),
 		"a rule to another balancer": adding("", on(host, toBalancer)),
-		"a rule by balancer":         {workers: "web localhost", before: a, after: added, rulesBefore: rules(byBalancer), rulesAfter: rules(byBalancer)},
-		"the rule is extended":       {before: a, after: added, rulesBefore: guarded, rulesAfter: rules(on(host+","+www, office))},
-		"the rule moves":             {before: a, after: replaced, rulesBefore: guarded, rulesAfter: rules(on(www, office))},
-		"the rule is deleted":        {before: a, after: replaced, rulesBefore: guarded, rulesAfter: rules(on(host, redirect))},
-		"the name is redirected":     {before: a, after: added, rulesBefore: guarded, rulesAfter: rules(on(host, office), on(www, redirect))},
-		"the name gets a login":      {before: a, after: added, rulesBefore: guarded, rulesAfter: rules(on(host, office), on(www, login))},
+		"a rule by balancer":         {workers: "web localhost", before: a, after: added, rulesBefore: ruleList(byBalancer), rulesAfter: ruleList(byBalancer)},
+		"the rule is extended":       {before: a, after: added, rulesBefore: guarded, rulesAfter: ruleList(on(host+","+www, office))},
+		"the rule moves":             {before: a, after: replaced, rulesBefore: guarded, rulesAfter: ruleList(on(www, office))},
+		"the rule is deleted":        {before: a, after: replaced, rulesBefore: guarded, rulesAfter: ruleList(on(host, redirect))},
+		"the name is redirected":     {before: a, after: added, rulesBefore: guarded, rulesAfter: ruleList(on(host, office), on(www, redirect))},
+		"the name gets a login":      {before: a, after: added, rulesBefore: guarded, rulesAfter: ruleList(on(host, office), on(www, login))},
 		"a separate site":            {before: a, after: a + "; web b.example /", rulesBefore: guarded, rulesAfter: guarded},
-		"a rename and a new site":    {before: a, after: "web b.example /;" + replaced, rulesBefore: guarded, rulesAfter: rules(on(host+","+www, office))},
+		"a rename and a new site":    {before: a, after: "web b.example /;" + replaced, rulesBefore: guarded, rulesAfter: ruleList(on(host+","+www, office))},
 		"an old name was open":       {before: added, after: "web a.example,www.a.example,m.a.example /", rulesBefore: guarded, rulesAfter: guarded},
 		"the path of another site":   {before: a + "; ops a.example /admin", after: added + "; ops a.example /admin", rulesBefore: guarded, rulesAfter: guarded},
 		"an empty cluster":           {after: added, rulesAfter: guarded},
@@ -186,7 +186,7 @@ func TestMismatchesThatAreNotRefusedGetAWarning(t *testing.T) {
 		"no change":                   {mixed, 0, 2},
 		"the workers are running":     {running, 2, 0},
 	} {
-		if got := Hazards(c.before, mixed); len(got) != c.hazards {
+		if got := siteHazards(c.before, mixed); len(got) != c.hazards {
 			t.Errorf("%s: got the hazards %v, want %d", name, got, c.hazards)
 		}
 		if got := MismatchWarnings(c.before, mixed); len(got) != c.warnings {
@@ -218,9 +218,9 @@ func TestMismatchesScaleLinearly(t *testing.T) {
 
 func TestConditionOnTheBalancerIsNotSuggestedBesideARewrite(t *testing.T) {
 	for _, target := range []string{"", "/app"} {
-		list := rules(on("a.example", office), fsm.Rule{PathPrefix: "/", Action: "route", ReplacePrefix: target})
+		list := ruleList(on("a.example", office), fsm.Rule{PathPrefix: "/", Action: "route", ReplacePrefix: target})
 		before := withSites(t, statetest.Newest(t), "web a.example /", list)
-		got := Hazards(before, withSites(t, before, "web a.example,b.example /", list))
+		got := siteHazards(before, withSites(t, before, "web a.example,b.example /", list))
 		if len(got) != 1 || strings.Contains(got[0].Hint, "registered_balancer") != (target == "") {
 			t.Errorf("with replace_prefix %q: got %+v", target, got)
 		}

@@ -1,4 +1,4 @@
-package sharedsettings
+package whatif
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy"
@@ -51,13 +52,13 @@ func workerCommands(number int, worker string) []fsm.Command {
 // withShared applies the keys of the section shared, in YAML's flow style.
 func withShared(t *testing.T, s *fsm.State, keys string) *fsm.State {
 	t.Helper()
-	return withConfig(t, s, mustLoad(t, "shared: {"+ruleShorthands.Replace(keys)+"}"))
+	return withConfig(t, s, loadShared(t, "shared: {"+ruleShorthands.Replace(keys)+"}"))
 }
 
 func withConfig(t *testing.T, s *fsm.State, c *config.Config) *fsm.State {
 	t.Helper()
-	s = statetest.MustApply(t, s, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: FromConfig(c.Shared, 3)})
-	return s.PreviewAll(BootstrapWorkerCommands(c))
+	s = statetest.MustApply(t, s, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: sharedsettings.FromConfig(c.Shared, 3)})
+	return s.PreviewAll(sharedsettings.BootstrapWorkerCommands(c))
 }
 
 func describeHazards(before, after *fsm.State) string {
@@ -265,7 +266,7 @@ func TestOpenRuleIsFoundAmongManyThatProtect(t *testing.T) {
 
 // The examples of the manual and the results of `quorate migrate` must apply without --force.
 func TestPublishedSettingsAreAccepted(t *testing.T) {
-	root := filepath.Join("..", "..", "..", "..")
+	root := filepath.Join("..", "..", "..")
 	converted, _ := filepath.Glob(filepath.Join(root, "config/migrate/internal/*/testdata/*/quorate.yaml"))
 	pages, _ := filepath.Glob(filepath.Join(root, "docs/*.md"))
 	yamlBlock := regexp.MustCompile("(?s)```yaml\n(.*?)```")
@@ -314,7 +315,7 @@ func TestFileIsCheckedWithItsStaticWorkers(t *testing.T) {
 	var got []int
 	for _, hosts := range []string{"[shop.example]", "[shop.example, www.example]"} {
 		text := "shared: {workers: [{name: a, url: 'http://10.0.0.1:80', hosts: " + hosts + "}], rules: [ADMIN]}"
-		got = append(got, len(OpenRulesOfFile(mustLoad(t, ruleShorthands.Replace(text)))))
+		got = append(got, len(OpenRulesOfFile(loadShared(t, ruleShorthands.Replace(text)))))
 	}
 	if !slices.Equal(got, []int{0, 1}) {
 		t.Errorf("got %v open rules", got)
@@ -351,4 +352,13 @@ func TestChangeThatLeavesOutWorkersIsRefused(t *testing.T) {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
+}
+
+func loadShared(t *testing.T, text string) *config.Config {
+	t.Helper()
+	conf, err := config.LoadShared("q.yaml", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return conf
 }

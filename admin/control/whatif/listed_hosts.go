@@ -1,4 +1,4 @@
-package sharedsettings
+package whatif
 
 import (
 	"fmt"

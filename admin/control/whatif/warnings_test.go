@@ -1,4 +1,4 @@
-package sharedsettings
+package whatif
 
 import (
 	"slices"
@@ -63,25 +63,6 @@ func TestApplicationsWithoutWorkersAreReported(t *testing.T) {
 	}
 	if got := warningsAfter(s, change); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
-	}
-}
-
-// A misplaced or misspelled key is an error, so that an API client does not assume it was applied.
-func TestMergeSettingsRejectsMisplacedKeys(t *testing.T) {
-	for body, ok := range map[string]bool{
-		`{"rules": []}`:                              false,
-		`{"sharedd": {"voters": 3}}`:                 false,
-		`{"shared": {}}`:                             true,
-		`{}`:                                         true,
-		`{"log": {"level": "debug"}}`:                true,
-		`{"shared": {"voters": 3}, "shard": {}}`:     false,
-		`{"shared": {"voters": 3}, "dry_run": true}`: false,
-		`{"shared": {"voters": 3}, "log": {"level": "info"}}`: true,
-		"shared: {voters: 3}\nshard: {}\n":                    true, // tolerated in YAML, because the first release's command line sends the whole file
-	} {
-		if _, _, err := new(Bodies).Merge([]byte(body), fsm.New().Settings(), false); (err == nil) != ok {
-			t.Errorf("%s: %v", body, err)
-		}
 	}
 }
 

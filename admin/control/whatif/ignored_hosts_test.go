@@ -1,9 +1,10 @@
-package sharedsettings
+package whatif
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/statetest"
@@ -23,7 +24,7 @@ func TestWarningAboutHostsThatSitesOverride(t *testing.T) {
 		{"other", "c.example", false},
 	} {
 		w := config.Worker{Name: "w", URL: "http://10.0.0.5:9000", Contexts: []string{"/"}, Balancer: c.balancer, Hosts: strings.Fields(c.hosts)}
-		got := strings.Join(warningsAfter(s, RegistrationCommands(w, nil)), "\n")
+		got := strings.Join(warningsAfter(s, sharedsettings.RegistrationCommands(w, nil)), "\n")
 		if strings.Contains(got, "the hosts of w have no effect") != c.warns {
 			t.Errorf("%+v: got %q", c, got)
 		}

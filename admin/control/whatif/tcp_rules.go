@@ -1,4 +1,4 @@
-package sharedsettings
+package whatif
 
 import (
 	"net"
@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -30,7 +31,7 @@ func TCPHazards(listeners []config.TrafficListener, before, after *fsm.State) (l
 	return list
 }
 
-func restrictsAccess(r fsm.Rule) bool { return new(ruleInFile(r)).RestrictsAccess() }
+func restrictsAccess(r fsm.Rule) bool { return new(sharedsettings.RuleInFile(r)).RestrictsAccess() }
 
 // isMeantFor reports whether r names only the port or the balancer of a TCP listener. A rule for
 // all requests is meant for it too, unless the listener has its own access control.

@@ -1,9 +1,10 @@
-package sharedsettings
+package whatif
 
 import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -15,7 +16,7 @@ func IgnoredHostsWarnings(s *fsm.State, commands []fsm.Command) (list []string) 
 		if c.Op == fsm.OpConfig {
 			balancers[c.Route] = fsm.Lower(c.Config.Balancer)
 		}
-		if c.Op != fsm.OpEnable || slices.Contains(c.Aliases, EveryHost) || len(list) == maxWarnings {
+		if c.Op != fsm.OpEnable || slices.Contains(c.Aliases, sharedsettings.EveryHost) || len(list) == maxWarnings {
 			continue
 		}
 		var served []string

@@ -17,12 +17,12 @@ import (
 // maxHazards limits the hazards of each kind that are reported for one change.
 const maxHazards = 10
 
-// Hazards returns a refusal for each way in which a change of sites or rules newly sends the requests of a
+// siteHazards returns a refusal for each way in which a change of sites or rules newly sends the requests of a
 // declared site to another application or past an access rule, or leaves out workers.
 //
 // The static workers that the change adds do not count, so that a stored configuration can be applied to an
 // empty cluster. MismatchWarnings reports them.
-func Hazards(before, after *fsm.State) (list []*endpoint.Error) {
+func siteHazards(before, after *fsm.State) (list []*endpoint.Error) {
 	if !canBeHazardous(before, after) {
 		return nil
 	}

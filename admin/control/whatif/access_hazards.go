@@ -1,11 +1,10 @@
-package sharedsettings
+package whatif
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -19,7 +18,7 @@ const maxOpenedRules = 10
 // Hazards returns a refusal for each way in which a change sends requests to another site or past an access rule. A rule
 // that was already open is no reason for one.
 func Hazards(before, after *fsm.State) []*endpoint.Error {
-	list := whatif.Hazards(before, after)
+	list := siteHazards(before, after)
 	opened, _ := compareAccess(before, after)
 	opened = withoutRulesOf(list, opened)
 	for _, x := range opened[:min(len(opened), maxOpenedRules)] {
@@ -34,7 +33,7 @@ func Hazards(before, after *fsm.State) []*endpoint.Error {
 func accessWarnings(before, after *fsm.State) (list []string) {
 	_, tolerated := compareAccess(before, after)
 	if len(tolerated) > 0 {
-		tolerated = withoutRulesOf(whatif.Hazards(before, after), tolerated)
+		tolerated = withoutRulesOf(siteHazards(before, after), tolerated)
 	}
 	for _, x := range tolerated[:min(len(tolerated), maxWarnings)] {
 		list = append(list, x.String())
