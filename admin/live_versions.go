@@ -90,17 +90,3 @@ func unusedLiveVersion(st *fsm.State, r *fsm.Rollout, balancer string) *fsm.Live
 	return found[0]
 }
 
-// absentPartOf names a domain or a newly listed worker of v that lacks the application, or returns "".
-func absentPartOf(st *fsm.State, v *fsm.LiveVersion) string {
-	for _, domain := range v.Target.Domains {
-		if !slices.ContainsFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Config.Domain == domain && v.ContextOn(n) != nil }) {
-			return "the domain " + domain
-		}
-	}
-	for _, name := range v.Target.Names {
-		if v.ContextOn(st.Node(name)) == nil && !slices.Contains(st.LiveVersionBefore(v).Target.Names, name) {
-			return "the worker " + string(name)
-		}
-	}
-	return ""
-}

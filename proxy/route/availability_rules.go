@@ -1,18 +1,14 @@
 package route
 
 import (
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
-// This file creates the sample requests, including those that only some rule matches; see
-// availability.go.
+// This file selects the samples that only some rule matches; see availability.go.
 
 const (
 	// ruleSampleBudget bounds the samples for rules, whose number is otherwise the product of the rules
@@ -168,67 +164,4 @@ func reaches(r *rules.Rule, path string) bool {
 		return isWithinContext(path, r.WorkerPrefix())
 	}
 	return ruletext.Within(path, r.PathPrefix)
-}
-
-// sampleRequest returns a request for the application at path that r matches, or one from an ordinary
-// client if r is nil. Of the rules, it retains only the rewritten path and the action, because the
-// access keys admit some clients. ok is false if the request is not forwarded.
-func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, action *rules.Rule, ok bool) {
-	if fsm.Path(path).IsTCP() {
-		return newTCPRequest(path), nil, r == nil
-	}
-	// PartialBody keeps the request out of the experiments of outlier detection.
-	f = Request{
-		Method:      http.MethodGet,
-		Client:      SampleClient,
-		HTTPS:       true,
-		PartialBody: true,
-		host:        host,
-	}
-	// A path inside the application avoids the rules for its start page.
-	path = strings.TrimSuffix(path, "/") + "/-"
-	public := path
-	if r != nil {
-		adaptSample(&f, r)
-		public = r.SamplePath(path)
-	}
-	f.Path, ok = parseSamplePath(public)
-	if !ok {
-		return f, nil, false
-	}
-	t.Match(&f, new(Matched))
-	action = f.matched.ActionRule()
-	// The sample may not satisfy the patterns and conditions of r, and it may satisfy negated conditions
-	// of earlier rules that other clients do not.
-	canApply := r != nil && r.Action != "" && r.AcceptsRegistry(t.rules.Registry, host, f.originalPath())
-	if canApply {
-		isShadowed := action != nil && action.Number <= r.Number && !action.TestsRequest()
-		if !isShadowed {
-			action = r
-		}
-	}
-	if r != nil && r.ReplacesPath() {
-		f.Path, ok = parseSamplePath(path)
-	}
-	*f.matched = rules.OnlyAction(action)
-	return f, action, ok && (action == nil || action.Forwards())
-}
-
-// adaptSample makes f match r as far as possible, apart from its path.
-func adaptSample(f *Request, r *rules.Rule) {
-	f.HTTPS = r.Scheme != "http"
-	if len(r.Methods) > 0 {
-		f.Method = r.Methods[0]
-	}
-	if len(r.Ports) > 0 {
-		f.Port = r.Ports[0]
-	}
-	if len(r.ClientNetworks) > 0 {
-		f.Client = r.ClientNetworks[0].Addr()
-	}
-}
-
-func parseSamplePath(decoded string) (Path, bool) {
-	p, why := ParsePath((&url.URL{Path: decoded}).EscapedPath(), PathOptions{})
-	return p, why == None
 }

@@ -45,9 +45,6 @@ type Request struct {
 	matched  *rules.Matched // the rules that match the request; nil until Table.Match is called
 }
 
-// SampleClient is the address of an ordinary client in simulated requests (RFC 5737).
-var SampleClient = netip.AddrFrom4([4]byte{192, 0, 2, 1})
-
 // NewFacts returns a Request. host is the value of the Host header (or :authority), or "" if there
 // is none. It allocates only if the host has upper-case letters or is an IPv6 address.
 func NewFacts(host string, path Path, cookies []string) Request {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"maps"
-	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -25,15 +23,13 @@ const (
 // A bypassTrial is the search for a bypass of one restriction.
 type bypassTrial struct {
 	rules.Restriction
-	sample rules.Sample
-	client netip.Addr
-	port   int
-	paths  []string // examples of the rule's own paths
-	hosts  []string // see BypassSearch.deniedHosts
+	prober
+	paths []string // examples of the rule's own paths
+	hosts []string // see BypassSearch.deniedHosts
 }
 
 func (s *BypassSearch) newTrial(x rules.Restriction) *bypassTrial {
-	c := &bypassTrial{Restriction: x, sample: x.Rule.Sample(), client: x.Rule.Stranger(), port: s.table.probePort(x.Rule)}
+	c := &bypassTrial{Restriction: x, prober: s.table.proberFor(x.Rule)}
 	c.paths = x.Rule.ExamplePaths("/")
 	for _, path := range c.sample.Paths {
 		if !strings.HasPrefix(path, "/") {
@@ -42,24 +38,6 @@ func (s *BypassSearch) newTrial(x rules.Restriction) *bypassTrial {
 		c.paths = append(c.paths, path)
 	}
 	return c
-}
-
-// probePort returns a port that r matches, preferring a port that some rule lists.
-func (t *Table) probePort(r *rules.Rule) int {
-	if len(r.Ports) > 0 {
-		return r.Ports[0]
-	}
-	return cmp.Or(t.rules.FirstPort, 443)
-}
-
-// request returns a request that the rule matches, apart from the host and the path. ok is false if the path is invalid.
-func (c *bypassTrial) request(host, path string) (f Request, ok bool) {
-	f = Request{Method: c.sample.Method, Cookies: c.sample.Cookies, Headers: c.sample.Headers, Client: c.client,
-		HTTPS: c.Rule.Scheme != "http", Port: c.port, host: host}
-	target := url.URL{Path: path, RawQuery: c.sample.Query}
-	var why Reason
-	f.Path, why = ParsePath(target.RequestURI(), PathOptions{})
-	return f, why == None
 }
 
 // dependsOnHost reports whether the rule applies only to some names. A rule for "*" is meant to leave out the others.

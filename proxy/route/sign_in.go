@@ -2,14 +2,15 @@ package route
 
 import (
 	"cmp"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
-	"github.com/quorate/quorate/proxy/route/internal/urlpath"
 )
 
 // A MisroutedSignIn describes a rule whose sign_in_url is a path that a declared site takes, although
@@ -118,12 +119,12 @@ func isAuthenticatedBy(r *rules.Rule, f *Request) bool {
 
 // matchBrowserRequest applies the rules to a GET request with a scheme, a port and a client that r matches.
 func (t *Table) matchBrowserRequest(r *rules.Rule, host, path string) *Request {
-	f := NewFacts(host, Path(urlpath.FromDecoded(path)), nil)
-	f.Method, f.HTTPS, f.Port, f.PublicHost = "GET", r.Scheme != "http", t.probePort(r), host
-	f.Client = r.Stranger()
+	browser := t.proberFor(r)
+	browser.sample = rules.Sample{Method: http.MethodGet}
 	if len(r.ClientNetworks) > 0 {
-		f.Client = r.ClientNetworks[0].Addr()
+		browser.client = r.ClientNetworks[0].Addr()
 	}
+	f, _ := browser.request(hostname.NormalizeAlias(host), path) // an invalid path matches no site
 	t.Match(&f, new(Matched))
 	return &f
 }

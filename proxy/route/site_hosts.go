@@ -2,7 +2,6 @@ package route
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
-	"github.com/quorate/quorate/proxy/route/internal/urlpath"
 )
 
 // This file finds out how the rules treat the hosts of a declared site. It also works while the site has no workers.
@@ -27,9 +25,7 @@ type hostProbe struct {
 // probeHost simulates a request with a client, method, scheme and port that the rule like matches. The host is
 // one of a site.
 func (t *Table) probeHost(like *rules.Rule, host, path string) hostProbe {
-	f := Request{Method: http.MethodGet, host: sampleOfSiteHost(host), Path: Path(urlpath.FromDecoded(path))}
-	adaptSample(&f, like)
-	f.Client, f.Port = like.Stranger(), t.probePort(like)
+	f, _ := t.proberFor(like).request(sampleOfSiteHost(host), path) // an invalid path matches no site
 	p := hostProbe{site: t.sites.find(f.host, path)}
 	if len(t.rules.List) > 0 {
 		p.matching = t.rules.MatchingRules(f.forRules())

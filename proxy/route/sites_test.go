@@ -300,13 +300,13 @@ func TestReachedListsTheEnabledContextsOfAURL(t *testing.T) {
 		{"empty.example", "/", "", true},
 		{"shop.example", "/admin", "", false},
 	} {
-		list, isForwarded := w.table.Reached(c.host, c.path)
+		reach := w.table.Reach(c.host, c.path)
 		var got []string
-		for _, x := range list {
+		for _, x := range reach.Contexts {
 			got = append(got, x.Node.Route)
 		}
-		if strings.Join(got, " ") != c.want || isForwarded != c.isForwarded {
-			t.Errorf("%+v: got %q and %t", c, got, isForwarded)
+		if strings.Join(got, " ") != c.want || reach.IsForwarded != c.isForwarded {
+			t.Errorf("%+v: got %q and %t", c, got, reach.IsForwarded)
 		}
 	}
 }

@@ -6,35 +6,37 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// maxOpenedRules limits the refusals for open rules that are reported for one change.
-const maxOpenedRules = 10
+// An accessChange holds the open rules after a change, apart from those that unprotectedHosts reports.
+type accessChange struct {
+	opened    []OpenRule // by the change
+	tolerated []OpenRule // they were open before, or their bypass is stated
+}
 
-// Hazards returns a refusal for each way in which a change sends requests to another site or past an access rule. A rule
-// that was already open is no reason for one.
-func Hazards(before, after *fsm.State) []*endpoint.Error {
-	list := siteHazards(before, after)
-	opened, _ := compareAccess(before, after)
-	opened = withoutRulesOf(list, opened)
-	for _, x := range opened[:min(len(opened), maxOpenedRules)] {
-		refusal := endpoint.Errorf(endpoint.Refused, "%s", x.Effect).In(ruleName(x.Rule))
-		refusal.Hint = x.Remedy()
-		list = append(list, refusal)
+func (c *Change) accessChange() accessChange {
+	return c.access.get(func() accessChange {
+		isReported := func(x OpenRule) bool {
+			return slices.ContainsFunc(unprotectedHosts(c), func(e finding) bool { return e.Field == ruleName(x.Rule) })
+		}
+		opened, tolerated := compareAccess(c.Before, c.After())
+		return accessChange{slices.DeleteFunc(opened, isReported), slices.DeleteFunc(tolerated, isReported)}
+	})
+}
+
+func openedRules(c *Change) (list []finding) {
+	opened := c.accessChange().opened
+	for _, x := range opened[:min(len(opened), maxHazards)] {
+		list = append(list, hazard(ruleName(x.Rule), x.Effect, x.Remedy()))
 	}
 	return list
 }
 
-// accessWarnings describes the open rules after a change that Hazards does not report.
-func accessWarnings(before, after *fsm.State) (list []string) {
-	_, tolerated := compareAccess(before, after)
-	if len(tolerated) > 0 {
-		tolerated = withoutRulesOf(siteHazards(before, after), tolerated)
-	}
+func accessWarnings(c *Change) (list []string) {
+	tolerated := c.accessChange().tolerated
 	for _, x := range tolerated[:min(len(tolerated), maxWarnings)] {
 		list = append(list, x.String())
 	}
@@ -42,13 +44,6 @@ func accessWarnings(before, after *fsm.State) (list []string) {
 		list = append(list, "shared.rules: clients can also avoid "+textfmt.Plural(more, "more rule", "more rules"))
 	}
 	return list
-}
-
-// withoutRulesOf removes the rules that the refusals already name.
-func withoutRulesOf(refusals []*endpoint.Error, list []OpenRule) []OpenRule {
-	return slices.DeleteFunc(list, func(x OpenRule) bool {
-		return slices.ContainsFunc(refusals, func(e *endpoint.Error) bool { return e.Field == ruleName(x.Rule) })
-	})
 }
 
 // compareAccess returns the rules that a change opens, and the other open rules: those that were open before, and those

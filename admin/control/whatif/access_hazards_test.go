@@ -63,7 +63,7 @@ func withConfig(t *testing.T, s *fsm.State, c *config.Config) *fsm.State {
 
 func describeHazards(before, after *fsm.State) string {
 	var lines []string
-	for _, h := range Hazards(before, after) {
+	for _, h := range hazardsBetween(before, after) {
 		lines = append(lines, h.Detail+". "+h.Hint)
 	}
 	return strings.Join(lines, "\n")
@@ -128,7 +128,7 @@ func TestChangeThatOpensARuleIsRefused(t *testing.T) {
 			if !strings.Contains(got, c.want) || strings.Contains(got, "\n") {
 				t.Fatalf("got %q, want one hazard with %q", got, c.want)
 			}
-			if warnings := accessWarnings(before, after); warnings != nil {
+			if warnings := accessWarnings(between(before, after)); warnings != nil {
 				t.Errorf("reported again as %q", warnings)
 			}
 			if again := describeHazards(after, withShared(t, after, "voters: 5, "+c.after)); again != "" {
@@ -136,7 +136,7 @@ func TestChangeThatOpensARuleIsRefused(t *testing.T) {
 			}
 			if _, exemption, found := strings.Cut(got, "append the rule "); found {
 				exempted := withShared(t, before, strings.TrimSuffix(c.after, "]")+", "+exemption+"]")
-				if left := describeHazards(before, exempted) + strings.Join(accessWarnings(before, exempted), ""); left != "" {
+				if left := describeHazards(before, exempted) + strings.Join(accessWarnings(between(before, exempted)), ""); left != "" {
 					t.Errorf("with %s: %s", exemption, left)
 				}
 			}
@@ -208,7 +208,7 @@ func TestChangeThatOpensNothingIsAccepted(t *testing.T) {
 		if got := describeHazards(before, after); got != "" {
 			t.Errorf("%s: %s", name, got)
 		}
-		if got := accessWarnings(before, after); len(got) != c.warnings {
+		if got := accessWarnings(between(before, after)); len(got) != c.warnings {
 			t.Errorf("%s: got the warnings %q, want %d", name, got, c.warnings)
 		}
 	}
@@ -234,7 +234,7 @@ func TestOpenRuleExcusesNoOther(t *testing.T) {
 	before := withShared(t, clusterWith(t, statetest.Newest(t), stockWorker), "rules: [{hosts: [a.example], methods: [PUT], OFFICE}]")
 	for _, added := range []string{"{hosts: [a.example], methods: [POST], OFFICE}", "{hosts: [b.example], OFFICE}", "{hosts: [a.example], LOGIN}"} {
 		after := withShared(t, before, "rules: [{hosts: [a.example], methods: [PUT], OFFICE}, "+added+"]")
-		if hazards := Hazards(before, after); len(hazards) != 1 || hazards[0].Field != "shared.rules[1]" {
+		if hazards := hazardsBetween(before, after); len(hazards) != 1 || hazards[0].Field != "shared.rules[1]" {
 			t.Errorf("%s: got %v", added, hazards)
 		}
 	}
@@ -243,7 +243,7 @@ func TestOpenRuleExcusesNoOther(t *testing.T) {
 func TestNewHostOfASiteIsReportedOnce(t *testing.T) {
 	before := withShared(t, clusterWith(t, statetest.Newest(t), "shop localhost /"), "SHOP_SITE, rules: [ADMIN]")
 	after := withShared(t, before, "sites: [{hosts: [shop.example, www.example], balancer: shop}], rules: [ADMIN]")
-	if hazards, warnings := Hazards(before, after), accessWarnings(before, after); len(hazards) != 1 || warnings != nil {
+	if hazards, warnings := hazardsBetween(before, after), accessWarnings(between(before, after)); len(hazards) != 1 || warnings != nil {
 		t.Errorf("got the hazards %v, and the warnings %q", hazards, warnings)
 	}
 }

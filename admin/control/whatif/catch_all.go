@@ -10,12 +10,13 @@ import (
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-// CatchAllWarnings reports the sites whose requests a static worker without hosts can receive once the commands
+// catchAllWarnings reports the sites whose requests a static worker without hosts can receive once the commands
 // have registered it. It covers the cases that are not refused, such as a site that the same change adds.
-func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
+func catchAllWarnings(change *Change) (list []string) {
+	s := change.After()
 	listers := slices.DeleteFunc(s.Nodes(), func(n *fsm.Node) bool { return !listsName(n) })
 	isChecked, hasSites := map[fsm.Path]bool{}, map[fsm.JVMRoute]bool{}
-	for _, c := range commands {
+	for _, c := range change.Commands {
 		if c.Op == fsm.OpConfig {
 			hasSites[c.Route] = len(s.SitesOf(fsm.Lower(c.Config.Balancer))) > 0
 		}

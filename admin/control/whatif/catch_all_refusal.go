@@ -3,45 +3,34 @@ package whatif
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
-	"strings"
 
-	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy"
-	"github.com/quorate/quorate/proxy/route"
 )
 
 // A static worker without hosts serves all hosts, including those that other workers list. The state does not
 // record whether the operator has written "*" or nothing, so only the change that adds the worker can be refused.
 
-// CheckCatchAll returns an error if the commands register w, which has no hosts, where it would share the
-// requests of a named site.
-func CheckCatchAll(s *fsm.State, w config.Worker, commands []fsm.Command) error {
-	sharing := newCatchAllCheck(s, s.PreviewAll(commands)).describeSharing(w)
-	if sharing == "" {
+// sharedRequests reports the static workers without hosts that would newly share the requests of a named site.
+func sharedRequests(c *Change) (list []finding) {
+	if len(c.Workers) == 0 {
 		return nil
 	}
-	return &api.Refused{Detail: sharing + `. Add --alias HOST for each host that it serves, or --alias '*' if it is meant to serve all (API: "hosts": ["*"])`}
-}
-
-// CatchAllHazards is like CheckCatchAll for shared.workers in a configuration text, which leads from one state
-// to the other.
-func CatchAllHazards(workers []config.Worker, before, after *fsm.State) (list []*endpoint.Error) {
-	check := newCatchAllCheck(before, after)
-	for i, w := range workers {
+	check := newCatchAllCheck(c.Before, c.After())
+	for i, w := range c.Workers {
 		if len(w.Hosts) > 0 || len(list) == maxWarnings {
 			continue
 		}
-		if sharing := check.describeSharing(w); sharing != "" {
-			refusal := endpoint.Errorf(endpoint.Refused, "%s", sharing).In(fmt.Sprintf("shared.workers[%d]", i))
-			refusal.Hint = `Set its hosts, or set hosts: ["*"] if it is meant to serve all`
-			list = append(list, refusal)
+		switch sharing := check.describeSharing(w); {
+		case sharing == "":
+		case c.Kind == AddWorker:
+			return objection(`%s. Add --alias HOST for each host that it serves, or --alias '*' if it is meant to serve all (API: "hosts": ["*"])`, sharing)
+		default:
+			list = append(list, hazard(fmt.Sprintf("shared.workers[%d]", i), sharing, `Set its hosts, or set hosts: ["*"] if it is meant to serve all`))
 		}
 	}
 	return list
@@ -122,18 +111,10 @@ func (c *catchAllCheck) describeSharing(w config.Worker) string {
 
 // hostsReaching returns those of the hosts whose requests for a context the rules let reach w.
 func (c *catchAllCheck) hostsReaching(w config.Worker, context string, hosts []string) []string {
-	path, why := route.ParsePath(strings.TrimSuffix(context, "/")+"/-", route.PathOptions{})
-	if len(hosts) == 0 || why != route.None {
-		return hosts
+	if len(hosts) == 0 {
+		return nil
 	}
 	setUp := []fsm.Command{{Op: fsm.OpSchema, Version: c.after.Schema()}, {Op: fsm.OpForm, ClusterID: "preview"}, {Op: fsm.OpSettings, Settings: c.after.Settings()}}
 	alone := proxy.TableOf(fsm.New().PreviewAll(append(setUp, sharedsettings.RegistrationCommands(w, nil)...)))
-	return slices.DeleteFunc(hosts, func(host string) bool {
-		f := route.NewFacts(strings.Replace(host, "*", "-", 1), path, nil)
-		f.Client = route.SampleClient
-		f.Method, f.HTTPS = http.MethodGet, true
-		d := route.Decide(alone, &f)
-		isRestricted := d.Why == route.NotAllowed || d.Why == route.NoCertificate // other clients pass
-		return d.Node == nil && !isRestricted
-	})
+	return slices.DeleteFunc(hosts, func(host string) bool { return len(alone.Reach(host, context).Contexts) == 0 })
 }

@@ -45,7 +45,7 @@ func TestDeclaredSiteEndsTheWarningAboutAStaticWorker(t *testing.T) {
 			fsm.Command{Op: fsm.OpEnable, Route: "shop-1", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/"}},
 			fsm.Command{Op: fsm.OpSettings, Settings: &settings})
 		w := config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Balancer: "api"}
-		if got := CatchAllWarnings(s, sharedsettings.RegistrationCommands(w, nil)); len(got) > 0 {
+		if got := catchAllWarnings(&Change{Before: s, Commands: sharedsettings.RegistrationCommands(w, nil)}); len(got) > 0 {
 			t.Errorf("with a site for %s: got %q", balancer, got)
 		}
 	}
@@ -98,7 +98,7 @@ func TestStaticWorkerWithoutHostsMustNotShareANamedSite(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		got := CatchAllHazards(bodies.Workers(text), before, before.PreviewAll(commands))
+		got := sharedRequests(&Change{Before: before, Commands: commands, Workers: bodies.Workers(text)})
 		if (len(got) > 0) != c.isRefused || (c.isRefused && !strings.HasSuffix(got[0].Detail, " of shop.example")) {
 			t.Errorf("%s: got %v", name, got)
 		}

@@ -8,11 +8,11 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// IgnoredHostsWarnings reports the static workers that the commands register with hosts other than those of
+// ignoredHostsWarnings reports the static workers that the commands register with hosts other than those of
 // their balancer's sites.
-func IgnoredHostsWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
+func ignoredHostsWarnings(change *Change) (list []string) {
 	balancers := map[fsm.JVMRoute]string{}
-	for _, c := range commands {
+	for _, c := range change.Commands {
 		if c.Op == fsm.OpConfig {
 			balancers[c.Route] = fsm.Lower(c.Config.Balancer)
 		}
@@ -20,7 +20,7 @@ func IgnoredHostsWarnings(s *fsm.State, commands []fsm.Command) (list []string) 
 			continue
 		}
 		var served []string
-		for _, site := range s.SitesOf(balancers[c.Route]) {
+		for _, site := range change.After().SitesOf(balancers[c.Route]) {
 			served = append(served, site.Hosts...)
 		}
 		slices.Sort(served)

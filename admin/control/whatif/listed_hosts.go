@@ -2,24 +2,20 @@ package whatif
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy"
-	"github.com/quorate/quorate/proxy/route"
 )
 
 // listedHostWarnings reports the applications without a site name that lose the first host of a new or changed item
 // of shared.applications. Only the operator knows whether their clients use that name.
-func listedHostWarnings(before, after *fsm.State) (list []string) {
-	changed := changedListings(before, after)
+func listedHostWarnings(c *Change) (list []string) {
+	after := c.After()
+	changed := changedListings(c.Before, after)
 	if len(changed) == 0 {
 		return nil
 	}
-	old, next := proxy.PreviewTableOf(before), proxy.PreviewTableOf(after)
-	paths := unnamedPaths(old)
 	isChecked := map[string]bool{}
 	for _, i := range changed {
 		host := after.Settings().Applications[i].Hosts[0]
@@ -28,13 +24,10 @@ func listedHostWarnings(before, after *fsm.State) (list []string) {
 		}
 		isChecked[host] = true
 		var lost []string
-		for _, path := range paths {
-			was, _ := old.Reached(host, path)
-			is, isForwarded := next.Reached(host, path)
-			isOfSite := after.SiteAt(host, fsm.Path(path)) != nil // whatif reports those
-			losesAllWorkers := len(was) > 0 && len(is) == 0
-			if losesAllWorkers && isForwarded && !isOfSite {
-				lost = append(lost, path)
+		for p := range c.pairsAt(unnamedAddresses(c.Before, host)) {
+			isOfSite := after.SiteAt(host, fsm.Path(p.path)) != nil // diversionWarnings reports those
+			if p.losesClients() && !isOfSite {
+				lost = append(lost, p.path)
 			}
 		}
 		if len(lost) > 0 {
@@ -66,13 +59,13 @@ func changedListings(before, after *fsm.State) (indexes []int) {
 	return indexes
 }
 
-// unnamedPaths returns the sorted paths of the applications that have no site name.
-func unnamedPaths(t *route.Table) []string {
-	paths := map[string]bool{}
-	for d := range t.Deployments() {
+// unnamedAddresses returns the paths of the applications that have no site name, under a host.
+func unnamedAddresses(s *fsm.State, host string) map[address]bool {
+	samples := map[address]bool{}
+	for d := range proxy.PreviewTableOf(s).Deployments() {
 		if id := d.Context.ID(); id.Host == "" && !id.Path.IsTCP() {
-			paths[string(id.Path)] = true
+			samples[address{host, string(id.Path)}] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(paths))
+	return samples
 }

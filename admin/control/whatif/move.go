@@ -12,6 +12,36 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
+// harmfulMove refuses a change of the balancer that would affect clients. A move that has begun can always
+// continue or go back.
+func harmfulMove(c *Change) []finding {
+	next := c.Commands[0].ChangedRoll()
+	replaces, _ := c.Commands[0].StartsRoll()
+	if next.ToBalancer == "" || c.Rejection() != nil {
+		return nil
+	}
+	earlier := RollOf(c.Before, next.Path, replaces)
+	continuesMove := earlier.Balancer == next.Balancer && earlier.ToBalancer == next.ToBalancer
+	reversesMove := earlier.Balancer == next.ToBalancer && earlier.ToBalancer == next.Balancer
+	if continuesMove || reversesMove {
+		return nil
+	}
+	if why := CheckMove(c.After(), RollOf(c.After(), next.Path, next.Run)); why != "" {
+		return objection("the workers cannot move to the balancer %s: %s", next.ToBalancer, why)
+	}
+	return nil
+}
+
+// RollOf returns the record of a rolling deployment, or an empty record.
+func RollOf(st *fsm.State, path fsm.Path, run int64) *fsm.Roll {
+	for _, r := range st.Rolls() {
+		if r.Path == path && r.Run == run {
+			return r
+		}
+	}
+	return new(fsm.Roll)
+}
+
 // CheckMove returns why the workers of r cannot move to r.ToBalancer without an effect on their clients, or "".
 // The state must contain r.
 func CheckMove(s *fsm.State, r *fsm.Roll) string {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // maxSamples bounds the work, which is otherwise the product of all host names and paths.
@@ -21,6 +22,35 @@ const otherHosts = ""
 type address struct{ host, path string }
 
 func (a address) String() string { return a.host + a.path }
+
+// A pair says where the requests for an address go before and after a change.
+type pair struct {
+	address
+	before, after route.Reach
+}
+
+// pairsAt routes the requests for the addresses before and after the change. samplesOf provides addresses.
+func (c *Change) pairsAt(samples map[address]bool) iter.Seq[pair] {
+	before, after := c.tables()
+	return pairsIn(before, after, samples)
+}
+
+// pairsIn routes the requests for the addresses in two tables, ordered by host and path.
+func pairsIn(before, after *route.Table, samples map[address]bool) iter.Seq[pair] {
+	byHostAndPath := func(a, b address) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.path, b.path)) }
+	return func(yield func(pair) bool) {
+		for _, a := range slices.SortedFunc(maps.Keys(samples), byHostAndPath) {
+			if !yield(pair{a, before.Reach(a.host, a.path), after.Reach(a.host, a.path)}) {
+				return
+			}
+		}
+	}
+}
+
+// losesClients reports whether the requests reached a worker, and are now forwarded to none.
+func (p pair) losesClients() bool {
+	return len(p.before.Contexts) > 0 && p.after.IsForwarded && len(p.after.Contexts) == 0
+}
 
 // ownAddresses yields the addresses that the sites, rules and workers of a state list, some of them repeatedly.
 func ownAddresses(s *fsm.State) iter.Seq[address] {

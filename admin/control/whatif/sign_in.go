@@ -9,7 +9,8 @@ import (
 )
 
 // signInWarnings reports the rules that send browsers to a sign-in page that a declared site keeps them from reaching.
-func signInWarnings(s *fsm.State) (list []string) {
+func signInWarnings(c *Change) (list []string) {
+	s := c.After()
 	if !slices.ContainsFunc(s.Settings().Rules, func(r fsm.Rule) bool { return r.Auth.SignInURL != "" }) {
 		return nil
 	}

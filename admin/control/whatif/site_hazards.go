@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -17,34 +16,36 @@ import (
 // maxHazards limits the hazards of each kind that are reported for one change.
 const maxHazards = 10
 
-// siteHazards returns a refusal for each way in which a change of sites or rules newly sends the requests of a
-// declared site to another application or past an access rule, or leaves out workers.
+// unprotectedHosts reports the new hosts of sites under which an access rule does not apply.
+func unprotectedHosts(c *Change) []finding {
+	return c.newHosts.get(func() (list []finding) {
+		if c.canMisrouteSites() {
+			for _, x := range findBypasses(c.tables()) {
+				list = append(list, refuseBypass(c.After(), x))
+			}
+		}
+		return list
+	})
+}
+
+// newMismatches reports the requests of declared sites that the change sends to another application.
 //
 // The static workers that the change adds do not count, so that a stored configuration can be applied to an
-// empty cluster. MismatchWarnings reports them.
-func siteHazards(before, after *fsm.State) (list []*endpoint.Error) {
-	if !canBeHazardous(before, after) {
-		return nil
-	}
-	old, next := proxy.PreviewTableOf(before), proxy.PreviewTableOf(after)
-	for _, x := range findBypasses(old, next) {
-		list = append(list, refuseBypass(after, x))
-	}
-	added := addedMismatches(old, next)
+// empty cluster. mismatchWarnings reports them.
+func newMismatches(c *Change) (list []finding) {
+	added := c.addedMismatches()
 	for _, m := range added[:min(len(added), maxHazards)] {
-		list = append(list, refuseMismatch(after, m))
-	}
-	if refusal := refuseLeavingOut(before, after); refusal != nil {
-		list = append(list, refusal)
+		list = append(list, hazard(fieldOf(c.After(), m.Site), m.Effect(), m.remedy()))
 	}
 	return list
 }
 
-// refuseLeavingOut returns a refusal if a change leaves out workers that could get requests before, and otherwise nil.
+// leftOutWorkers reports the workers that the change leaves out, and that could get requests before.
 // The workers of a former site do not count, because the setting would publish them without its access rules. The
 // impact of the change names them instead.
-func refuseLeavingOut(before, after *fsm.State) *endpoint.Error {
-	if !after.RequiresSite() {
+func leftOutWorkers(c *Change) []finding {
+	before, after := c.Before, c.After()
+	if !c.canMisrouteSites() || !after.RequiresSite() {
 		return nil
 	}
 	keyOf := func(h fsm.HostWithoutSite) string { return string(h.Worker) + " " + strings.Join(h.Aliases, ",") }
@@ -63,43 +64,40 @@ func refuseLeavingOut(before, after *fsm.State) *endpoint.Error {
 	}
 	slices.Sort(routes)
 	routes = slices.Compact(routes)
-	refusal := endpoint.Errorf(endpoint.Refused, "the applications without a site or an alias on %s would no longer be served", textfmt.Some(routes, maxHazards))
-	refusal.Hint = "To keep them in service under the undeclared host names, set shared.serve_without_site: true. Or declare a site for the balancer of each"
-	return refusal.In("shared.sites")
+	effect := fmt.Sprintf("the applications without a site or an alias on %s would no longer be served", textfmt.Some(routes, maxHazards))
+	remedy := "To keep them in service under the undeclared host names, set shared.serve_without_site: true. Or declare a site for the balancer of each"
+	return []finding{hazard("shared.sites", effect, remedy)}
 }
 
-// MismatchWarnings describes the mismatches after a change that are no reason to refuse it.
-func MismatchWarnings(before, after *fsm.State) (list []string) {
-	if len(after.Settings().Sites) == 0 {
+// mismatchWarnings describes the mismatches after a change that are no reason to refuse it.
+func mismatchWarnings(c *Change) (list []string) {
+	if len(c.After().Settings().Sites) == 0 {
 		return nil
 	}
-	next := proxy.PreviewTableOf(after)
-	all := Mismatches(next)
+	all := Mismatches(proxy.PreviewTableOf(c.After()))
 	if len(all) == 0 {
 		return nil
 	}
-	var refused []Mismatch
-	if canBeHazardous(before, after) {
-		refused = addedMismatches(proxy.PreviewTableOf(before), next)
-	}
-	tolerated := without(all, refused)
+	tolerated := without(all, c.addedMismatches())
 	for _, m := range tolerated[:min(len(tolerated), maxHazards)] {
-		list = append(list, fieldOf(after, m.Site)+": "+m.Effect()+". "+m.remedy())
+		list = append(list, fieldOf(c.After(), m.Site)+": "+m.Effect()+". "+m.remedy())
 	}
 	return list
 }
 
-func canBeHazardous(before, after *fsm.State) bool {
-	if len(after.Settings().Sites) == 0 {
-		return false
-	}
-	was, is := before.Settings(), after.Settings()
+// canMisrouteSites reports whether there are sites after the change, and it affects where their requests go.
+func (c *Change) canMisrouteSites() bool {
+	was, is := c.Before.Settings(), c.After().Settings()
 	changesPublication := was.ServeWithoutSite != is.ServeWithoutSite || was.UseAlias != is.UseAlias
-	return ChangesSites(before, after) || changesPublication || !reflect.DeepEqual(was.Rules, is.Rules)
+	return len(is.Sites) > 0 && (c.changesSites() || changesPublication || !reflect.DeepEqual(was.Rules, is.Rules))
 }
 
-// addedMismatches returns the mismatches that only the next table has, among the workers that both have.
-func addedMismatches(old, next *route.Table) []Mismatch {
+// addedMismatches returns the mismatches that exist only after the change, among the workers that it keeps.
+func (c *Change) addedMismatches() []Mismatch {
+	if !c.canMisrouteSites() {
+		return nil
+	}
+	old, next := c.tables()
 	existed := func(n *fsm.Node) bool {
 		earlier := old.State().Node(n.Route)
 		return earlier != nil && earlier.Removed == 0
@@ -132,12 +130,6 @@ func fieldOf(s *fsm.State, site *fsm.Site) string {
 	return fmt.Sprintf("shared.sites[%d]", at)
 }
 
-func refuseMismatch(s *fsm.State, m Mismatch) *endpoint.Error {
-	refusal := endpoint.Errorf(endpoint.Refused, "%s", m.Effect()).In(fieldOf(s, m.Site))
-	refusal.Hint = m.remedy()
-	return refusal
-}
-
 func (m Mismatch) remedy() string {
 	if m.Alias != "" {
 		return "Give each site a balancer of its own, by moving its workers (see \"Moving workers to another balancer\" in docs/deploying.md). If the workers run the same application, list the hosts in one site"
@@ -146,10 +138,10 @@ func (m Mismatch) remedy() string {
 		"or a rule that redirects the host", m.Host, m.Registered)
 }
 
-func refuseBypass(s *fsm.State, x bypass) *endpoint.Error {
-	rule := fmt.Sprintf("shared.rules[%d]", x.Rule)
-	refusal := endpoint.Errorf(endpoint.Refused, "%s.%s restricts %s of a site, but not under its new host %s", rule, x.Key, x.Path, x.Host).In(rule)
-	refusal.Hint = "Make the rule match that host too, or redirect the host"
+func refuseBypass(s *fsm.State, x bypass) finding {
+	rule := ruleName(x.Rule)
+	effect := fmt.Sprintf("%s.%s restricts %s of a site, but not under its new host %s", rule, x.Key, x.Path, x.Host)
+	refusal := hazard(rule, effect, "Make the rule match that host too, or redirect the host")
 	// The condition would miss a path that has an application only after a rewrite.
 	rewritesPath := func(r fsm.Rule) bool { return r.ReplacePrefix != "" || r.RewritePath != "" }
 	if !slices.ContainsFunc(s.Settings().Rules, rewritesPath) {

@@ -189,7 +189,7 @@ func TestMismatchesThatAreNotRefusedGetAWarning(t *testing.T) {
 		if got := siteHazards(c.before, mixed); len(got) != c.hazards {
 			t.Errorf("%s: got the hazards %v, want %d", name, got, c.hazards)
 		}
-		if got := MismatchWarnings(c.before, mixed); len(got) != c.warnings {
+		if got := mismatchWarnings(between(c.before, mixed)); len(got) != c.warnings {
 			t.Errorf("%s: got the warnings %q, want %d", name, got, c.warnings)
 		}
 	}

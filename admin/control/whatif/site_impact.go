@@ -1,87 +1,81 @@
-// Package whatif finds what a change of shared.sites takes from clients, and where it sends their requests by mistake.
-//
-// Such a change renames applications, so their identities cannot be compared. Instead, the package routes the
-// same sample requests before and after the change, and compares the workers that they reach.
 package whatif
 
 import (
-	"cmp"
 	"maps"
 	"slices"
-	"sync/atomic"
-	"weak"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// An Impact is the effect of a change of sites.
-type Impact struct {
-	// Lost lists the applications that lose one of their own names, or that no request reaches any more, sorted.
-	Lost []appid.ID
-	// Warnings describes all requests that no longer reach their application. For those that are not in Lost,
+// A change of shared.sites renames applications, so their identities cannot be compared. Instead, this file compares
+// the workers that the same requests reach.
+
+// A siteImpact is the effect of a change of sites.
+type siteImpact struct {
+	// lost lists the applications that lose one of their own names, or that no request reaches any more, sorted.
+	lost []appid.ID
+	// warnings describes all requests that no longer reach their application. For those that are not in lost,
 	// only the operator knows whether clients send them.
-	Warnings []string
+	warnings []string
 }
 
-// ChangesSites reports whether two states differ in shared.sites.
-func ChangesSites(before, after *fsm.State) bool {
-	return !slices.EqualFunc(before.Settings().Sites, after.Settings().Sites, func(a, b fsm.Site) bool {
+// changesSites reports whether the change affects shared.sites.
+func (c *Change) changesSites() bool {
+	return !slices.EqualFunc(c.Before.Settings().Sites, c.After().Settings().Sites, func(a, b fsm.Site) bool {
 		return slices.Equal(a.Hosts, b.Hosts) && a.Path == b.Path && a.Balancer == b.Balancer
 	})
 }
 
-// latest is the last result of Of, because both the warnings and the refusal of a change need it.
-var latest atomic.Pointer[knownImpact]
-
-type knownImpact struct {
-	before, after weak.Pointer[fsm.State]
-	Impact
+// siteImpact is empty unless the sites change.
+func (c *Change) siteImpact() siteImpact {
+	if !c.changesSites() {
+		return siteImpact{}
+	}
+	return c.sites.get(func() siteImpact { return compareSites(c.Before, c.After()) })
 }
 
-// Of returns the impact of a change from one state to another. It is empty if their sites are equal. The
-// caller must not modify its lists.
-func Of(before, after *fsm.State) Impact {
-	if !ChangesSites(before, after) {
-		return Impact{}
+func lostSites(c *Change) []finding {
+	lost := appid.Strings(c.siteImpact().lost)
+	if len(lost) == 0 {
+		return nil
 	}
-	known := latest.Load()
-	if known == nil || known.before.Value() != before || known.after.Value() != after {
-		known = &knownImpact{weak.Make(before), weak.Make(after), compareSites(before, after)}
-		latest.Store(known)
-	}
-	return known.Impact
+	list := objection("after this change of shared.sites, clients would no longer reach %s", textfmt.Some(lost, 20))
+	list[0].Hint = "Declare a site for each of them, or first move their workers to the site's balancer"
+	return list
 }
 
-func compareSites(before, after *fsm.State) Impact {
+func diversionWarnings(c *Change) []string { return c.siteImpact().warnings }
+
+func compareSites(before, after *fsm.State) siteImpact {
 	if settled := settledHosts(before, after); len(settled) > 0 {
 		samples, isComplete := samplesOf(before, after, settled)
 		c := compareSamples(tableWithout(before, settled), tableWithout(after, settled), samples)
 		if len(c.diversions) == 0 { // otherwise, whether they are losses depends on what all hosts still reach
-			return Impact{Warnings: c.warnings(isComplete)}
+			return siteImpact{warnings: c.warnings(isComplete)}
 		}
 	}
 	return compareAllHosts(before, after)
 }
 
-func compareAllHosts(before, after *fsm.State) Impact {
+func compareAllHosts(before, after *fsm.State) siteImpact {
 	samples, isComplete := samplesOf(before, after, nil)
 	c := compareSamples(proxy.PreviewTableOf(before), proxy.PreviewTableOf(after), samples)
-	return Impact{Lost: c.losses(), Warnings: c.warnings(isComplete)}
+	return siteImpact{lost: c.losses(), warnings: c.warnings(isComplete)}
 }
 
 func compareSamples(before, after *route.Table, samples map[address]bool) *comparison {
 	c := &comparison{before: before, after: after, stillReached: map[workerContext]bool{}}
-	byHostAndPath := func(a, b address) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.path, b.path)) }
-	for _, a := range slices.SortedFunc(maps.Keys(samples), byHostAndPath) {
-		c.compare(a)
+	for p := range pairsIn(before, after, samples) {
+		c.compare(p)
 	}
 	return c
 }
 
-// losses returns Impact.Lost. An application appears under its identity only if it loses none of its own addresses.
+// losses returns siteImpact.lost. An application appears under its identity only if it loses none of its own addresses.
 func (c *comparison) losses() (lost []appid.ID) {
 	isListed := map[workerContext]bool{}
 	var unreached []route.Deployment
@@ -104,7 +98,7 @@ func (c *comparison) losses() (lost []appid.ID) {
 	return slices.Compact(lost)
 }
 
-// A comparison holds the state of one call of Of.
+// A comparison holds the state of one call of compareSamples.
 type comparison struct {
 	before, after *route.Table
 	diversions    []diversion
@@ -128,10 +122,9 @@ type diversion struct {
 func (d diversion) balancer() string { return d.from[0].Balancer() }
 func (d diversion) context() string  { return string(d.from[0].Context.Path) }
 
-// compare routes the requests for an address in both tables.
-func (c *comparison) compare(a address) {
-	from, _ := c.before.Reached(a.host, a.path)
-	to, isForwarded := c.after.Reached(a.host, a.path)
+// compare records the diversions of a pair.
+func (c *comparison) compare(p pair) {
+	from, to := p.before.Contexts, p.after.Contexts
 	for _, d := range to {
 		c.stillReached[keyOf(d)] = true
 	}
@@ -142,7 +135,7 @@ func (c *comparison) compare(a address) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(byBalancer)) {
 		if !c.isSameApplication(byBalancer[name], to) {
-			c.diversions = append(c.diversions, diversion{address: a, from: byBalancer[name], to: to, byRule: !isForwarded})
+			c.diversions = append(c.diversions, diversion{address: p.address, from: byBalancer[name], to: to, byRule: !p.after.IsForwarded})
 		}
 	}
 }
@@ -161,8 +154,7 @@ func (c *comparison) isStillReached(d route.Deployment) bool { return c.stillRea
 // keepsOtherHosts reports whether the names that nothing lists still reach the application of d. The samples have
 // those names only for workers without a site name.
 func (c *comparison) keepsOtherHosts(d diversion) bool {
-	to, _ := c.after.Reached(otherHosts, d.context())
-	return c.isSameApplication(d.from, to)
+	return c.isSameApplication(d.from, c.after.Reach(otherHosts, d.context()).Contexts)
 }
 
 // isOwnAddress reports whether a site, a rule or an alias has assigned the address of d to its application. Other
@@ -220,16 +212,6 @@ func (c *comparison) isSpare(d diversion) bool {
 		if isOwn {
 			return slices.Contains(site.Hosts, d.host) && hasSamePath(d.to)
 		}
-		others, _ := c.after.Reached(site.Hosts[0], d.context())
-		return hasSamePath(others)
+		return hasSamePath(c.after.Reach(site.Hosts[0], d.context()).Contexts)
 	})
-}
-
-// After returns the state after an operator's commands.
-func After(st *fsm.State, commands []fsm.Command) *fsm.State {
-	commands = slices.Clone(commands)
-	for i := range commands {
-		commands[i].Origin = fsm.FromOperator
-	}
-	return st.PreviewAll(commands)
 }

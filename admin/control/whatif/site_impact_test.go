@@ -86,10 +86,10 @@ func TestImpact(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			before := withSites(t, withWorkers(t, c.workers), c.before, c.rulesBefore)
 			impact := Of(before, withSites(t, before, c.after, nil))
-			if got := strings.Join(appid.Strings(impact.Lost), " "); got != c.lost {
+			if got := strings.Join(appid.Strings(impact.lost), " "); got != c.lost {
 				t.Errorf("lost %q, want %q", got, c.lost)
 			}
-			warnings, wantsNone := strings.Join(impact.Warnings, "\n"), c.lost+c.warning == ""
+			warnings, wantsNone := strings.Join(impact.warnings, "\n"), c.lost+c.warning == ""
 			if !strings.Contains(warnings, c.warning) || wantsNone != (warnings == "") {
 				t.Errorf("warnings %q, want %q", warnings, c.warning)
 			}
@@ -110,7 +110,7 @@ func TestChangeOfOneSiteSamplesOnlyItsHosts(t *testing.T) {
 	if n := tableWithout(after, settledHosts(before, after)).State().Node("shop-1").ContextCount(); n != 2 {
 		t.Errorf("the preview compiles %d contexts", n)
 	}
-	if impact := Of(before, after); len(impact.Lost)+len(impact.Warnings) > 0 {
+	if impact := Of(before, after); len(impact.lost)+len(impact.warnings) > 0 {
 		t.Errorf("%+v", impact)
 	}
 	if n := testing.AllocsPerRun(1, func() { Of(before, after) }); n > 0 {

@@ -68,7 +68,7 @@ func TestNoAcceptedRuleSeemsToRestrictATCPListener(t *testing.T) {
 		}
 		settings := *before.Settings()
 		settings.Rules = []fsm.Rule{rule}
-		isRefused := TCPHazards(configured, before, statetest.MustApply(t, before, fsm.Command{Op: fsm.OpSettings, Settings: &settings})) != nil
+		isRefused := tcpRules(&Change{Listeners: configured, Before: before, after: statetest.MustApply(t, before, fsm.Command{Op: fsm.OpSettings, Settings: &settings})}) != nil
 		if isRefused != slices.ContainsFunc(listeners, func(l modelListener) bool { return l.seemsRestrictedBy(rule) }) {
 			t.Fatalf("with the seed %d and the listeners %+v, refused is %t for %+v", seed, listeners, isRefused, rule)
 		}

@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -9,12 +10,12 @@ import (
 	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
-// TCPHazards returns a refusal for each new access rule that is meant for a TCP listener, to which no rule applies.
-func TCPHazards(listeners []config.TrafficListener, before, after *fsm.State) (list []*endpoint.Error) {
+// tcpRules reports each new access rule that is meant for a TCP listener, to which no rule applies.
+func tcpRules(c *Change) (list []finding) {
+	listeners, before, after := c.Listeners, c.Before, c.After()
 	for i, r := range after.Settings().Rules {
 		if !restrictsAccess(r) {
 			continue
@@ -24,9 +25,9 @@ func TCPHazards(listeners []config.TrafficListener, before, after *fsm.State) (l
 		if at < 0 || slices.ContainsFunc(before.Settings().Rules, isPredecessor) {
 			continue
 		}
-		refusal := endpoint.Errorf(endpoint.Refused, "%s does not restrict the TCP listener %s, because rules apply only to HTTP", ruleName(i), listeners[at].Address).In(ruleName(i))
-		refusal.Hint = "Set allowed_cidrs of that listener on every replica, and let the rule match only HTTP. To admit all clients, list 0.0.0.0/0 and ::/0"
-		list = append(list, refusal)
+		effect := fmt.Sprintf("%s does not restrict the TCP listener %s, because rules apply only to HTTP", ruleName(i), listeners[at].Address)
+		remedy := "Set allowed_cidrs of that listener on every replica, and let the rule match only HTTP. To admit all clients, list 0.0.0.0/0 and ::/0"
+		list = append(list, hazard(ruleName(i), effect, remedy))
 	}
 	return list
 }

@@ -35,7 +35,7 @@ func TestAccessRuleForATCPListenerIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := withShared(t, clusterWith(t, statetest.Newest(t), c.workers), "rules: ["+c.before+"]")
-		got := TCPHazards(cfg.Traffic.Listeners, before, withShared(t, before, "rules: ["+c.after+"]"))
+		got := tcpRules(&Change{Listeners: cfg.Traffic.Listeners, Before: before, after: withShared(t, before, "rules: ["+c.after+"]")})
 		if (len(got) > 0) != c.isRefused {
 			t.Errorf("%s: got %v", name, got)
 		}

@@ -3,7 +3,6 @@ package whatif
 import (
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
@@ -16,32 +15,33 @@ import (
 // maxWarnings is the number of warnings of each kind that are reported.
 const maxWarnings = 3
 
-// Warnings returns warnings about probably unintended effects of the shared settings of s, to which
-// the commands have led. They depend on the registered workers, so the configuration check cannot
-// find them.
-func Warnings(before, s *fsm.State, commands []fsm.Command) []string {
-	return slices.Concat(Of(before, s).Warnings, MismatchWarnings(before, s), accessWarnings(before, s), balancerWarnings(s),
-		unpublishedWarnings(before, s), signInWarnings(s), applicationWarnings(s), listedHostWarnings(before, s), zoneWarnings(s),
-		CatchAllWarnings(s, commands), IgnoredHostsWarnings(s, commands))
-}
-
 // unpublishedWarnings reports the applications that lose requests because the change names their balancer, or no longer
 // publishes them under a host.
-func unpublishedWarnings(before, after *fsm.State) (list []string) {
-	was, is := before.Settings(), after.Settings()
+func unpublishedWarnings(c *Change) (list []string) {
+	was, is := c.Before.Settings(), c.After().Settings()
 	if was.UseAlias == is.UseAlias && reflect.DeepEqual(was.Rules, is.Rules) {
 		return nil
 	}
-	found := proxy.PreviewTableOf(before).NewlyUnpublished(proxy.PreviewTableOf(after))
-	for _, x := range found[:min(maxWarnings, len(found))] {
-		list = append(list, fmt.Sprintf("some requests that %s now serves will receive 404, because %s. %s", x.Application, x.Cause, x.Remedy))
+	samples := map[address]bool{}
+	for d := range proxy.PreviewTableOf(c.Before).Deployments() {
+		samples[address{otherHosts, string(d.Context.Path)}] = true
+		samples[address{d.Context.ID().Host, string(d.Context.Path)}] = true
+	}
+	isListed := map[appid.ID]bool{}
+	for p := range c.pairsAt(samples) {
+		x := p.after.Unpublished
+		if x != nil && p.losesClients() && !isListed[x.Application] && len(list) < maxWarnings {
+			isListed[x.Application] = true
+			list = append(list, fmt.Sprintf("some requests that %s now serves will receive 404, because %s. %s", x.Application, x.Cause, x.Remedy))
+		}
 	}
 	return list
 }
 
 // zoneWarnings reports the workers that shared.zones leaves without a zone, and those that name an
 // unknown one. The latter keep working for now.
-func zoneWarnings(s *fsm.State) (list []string) {
+func zoneWarnings(c *Change) (list []string) {
+	s := c.After()
 	if len(s.Settings().Zones) == 0 {
 		return nil
 	}
@@ -69,7 +69,8 @@ func zoneWarnings(s *fsm.State) (list []string) {
 
 // applicationWarnings reports the items of shared.applications that match no worker, which usually
 // indicates a typing error. It reports nothing until the first application is deployed.
-func applicationWarnings(s *fsm.State) (list []string) {
+func applicationWarnings(c *Change) (list []string) {
+	s := c.After()
 	items := s.Settings().Applications
 	deployed, matched := map[fsm.Path]bool{}, make([]bool, len(items))
 	for _, n := range s.Nodes() {
@@ -100,7 +101,8 @@ func applicationWarnings(s *fsm.State) (list []string) {
 }
 
 // balancerWarnings reports the balancers of rules that have no workers.
-func balancerWarnings(s *fsm.State) (list []string) {
+func balancerWarnings(c *Change) (list []string) {
+	s := c.After()
 	rules := s.Settings().Rules
 	missing := map[string]bool{}
 	hasWorker := appid.HTTPBalancers(s)

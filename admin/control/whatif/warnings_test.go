@@ -111,11 +111,10 @@ func TestRuleThatTakesRequestsFromItsBalancerIsReported(t *testing.T) {
 }
 
 // warningsAfter returns the warnings about an operator's commands.
-func warningsAfter(before *fsm.State, commands []fsm.Command) []string {
-	after := before
-	for _, c := range commands {
-		c.Origin = fsm.FromOperator
-		after, _ = fsm.Preview(after, c)
+func warningsAfter(before *fsm.State, commands []fsm.Command) (list []string) {
+	c := Change{Kind: Settings, Before: before, Commands: commands}
+	for _, x := range c.findings(warns) {
+		list = append(list, x.Detail)
 	}
-	return Warnings(before, after, commands)
+	return list
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin/control/status/stateview"
-	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy"
@@ -14,10 +13,8 @@ import (
 )
 
 // Impact returns the sorted applications that a change from one state to another takes from their clients.
+// Both states must have the same sites, because sites name the applications; see whatif.Change.Impact.
 func (w View) Impact(before, after *fsm.State) (names []appid.ID) {
-	if whatif.ChangesSites(before, after) {
-		return whatif.Of(before, after).Lost
-	}
 	for _, l := range w.whatIf(before, after) {
 		names = append(names, l.name)
 	}

@@ -3,9 +3,7 @@ package clusterstatus
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/admin/api"
@@ -76,15 +74,11 @@ func refusedHosts(t *route.Table, limit int, includes func(name string) bool) (n
 			hasOutage[fsm.CanonicalHost(alias)] = true
 		}
 	}
-	path, _ := route.ParsePath("/-", route.PathOptions{})
 	for _, name := range stateview.VacantHostsOf(t) {
 		if hasOutage[name] || len(names) == limit || !includes(name) {
 			continue
 		}
-		f := route.NewFacts(strings.Replace(name, "*", "-", 1), path, nil)
-		f.Client = route.SampleClient
-		f.Method, f.HTTPS = http.MethodGet, true
-		if d := route.Decide(t, &f); d.Why == route.NoContext || d.Why == route.NotAllowed || d.Why == route.NoCertificate {
+		if t.Reach(name, "/").Why == route.NoContext {
 			names = append(names, name)
 		}
 	}

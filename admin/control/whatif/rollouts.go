@@ -1,17 +1,21 @@
-package admin
+package whatif
 
 import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-// checkIdleDrains returns an error if r would wait forever, because all known workers of its new version are
+// idleDrains refuses a rollout that would wait forever, because all known workers of its new version are
 // idle and still have the drain or hold with which an operator has waited for their last sessions. A drain of a
 // live worker is no obstacle, because it keeps new sessions away until the rollout has started.
-func checkIdleDrains(st *fsm.State, r *fsm.Rollout) error {
+func idleDrains(c *Change) []finding {
+	if c.Rejection() != nil {
+		return nil // the rejection is the more important reason
+	}
+	st, r := c.Before, c.Commands[0].Rollout
 	mayTakePart := func(n *fsm.Node) bool {
 		return r.ContextOn(n) != nil && r.VersionOf(n) == fsm.NewVersion && !isDrainedFor(st.Intent(n.Route), r)
 	}
@@ -27,7 +31,7 @@ func checkIdleDrains(st *fsm.State, r *fsm.Rollout) error {
 	if drained == nil {
 		return nil
 	}
-	return endpoint.Errorf(endpoint.Refused, "%s would get no session, because of a drain or hold; first run `%s`, which does not make that version live",
+	return objection("%s would get no session, because of a drain or hold; first run `%s`, which does not make that version live",
 		textfmt.Some(drained, 5), textfmt.Command("quorate", "release").Operands(drained...))
 }
 
@@ -56,4 +60,41 @@ func isIdleTarget(st *fsm.State, route fsm.JVMRoute, r *fsm.Rollout) bool {
 		return v.Balancer == r.Balancer && v.Alias == r.Alias && !v.Includes(route, domain)
 	}
 	return r.VersionIn(route, domain) == fsm.NewVersion && slices.ContainsFunc(st.LiveVersionsAt(r.Path), excludes)
+}
+
+// unavailable reports the applications that a deployment leaves without a worker.
+func unavailable(c *Change) []finding {
+	if len(c.Impact()) == 0 {
+		return nil
+	}
+	list := objection("this would leave %s without a worker for new sessions", textfmt.Some(c.Impact(), 10))
+	list[0].Hint = "First start, repair or release a worker of the version that is to serve them, or limit the deployment to one host"
+	return list
+}
+
+// absentTarget reports a domain or a newly listed worker of a live version that lacks the application.
+func absentTarget(c *Change) []finding {
+	st, v := c.Before, c.Commands[0].LiveVersion()
+	absent := absentPartOf(st, v)
+	if absent == "" {
+		return nil
+	}
+	list := objection("%s has not registered %s", absent, appid.OfLiveVersion(st, v))
+	list[0].Hint = "Check the name with `quorate workers`"
+	return list
+}
+
+// absentPartOf names a domain or a newly listed worker of v that lacks the application, or returns "".
+func absentPartOf(st *fsm.State, v *fsm.LiveVersion) string {
+	for _, domain := range v.Target.Domains {
+		if !slices.ContainsFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Config.Domain == domain && v.ContextOn(n) != nil }) {
+			return "the domain " + domain
+		}
+	}
+	for _, name := range v.Target.Names {
+		if v.ContextOn(st.Node(name)) == nil && !slices.Contains(st.LiveVersionBefore(v).Target.Names, name) {
+			return "the worker " + string(name)
+		}
+	}
+	return ""
 }
