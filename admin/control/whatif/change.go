@@ -55,6 +55,11 @@ type Change struct {
 	access   lazy[accessChange]
 }
 
+// Between returns a change without commands that leads from one state to another.
+func Between(before, after *fsm.State, health Health) *Change {
+	return &Change{Before: before, after: after, Health: health}
+}
+
 // Health answers the questions that depend on what the replicas observe. clusterstatus.View implements it.
 type Health interface {
 	Impact(before, after *fsm.State) []appid.ID
@@ -80,7 +85,7 @@ func (c *Change) After() *fsm.State {
 	if c.after == nil {
 		commands := slices.Clone(c.Commands)
 		for i := range commands {
-			commands[i].Origin = fsm.FromOperator
+			commands[i].Origin = cmp.Or(commands[i].Origin, fsm.FromOperator)
 		}
 		c.after, c.rejection = sharedsettings.Preview(c.Before, commands)
 	}

@@ -85,7 +85,7 @@ func TestImpact(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := withSites(t, withWorkers(t, c.workers), c.before, c.rulesBefore)
-			impact := Of(before, withSites(t, before, c.after, nil))
+			impact := between(before, withSites(t, before, c.after, nil)).siteImpact()
 			if got := strings.Join(appid.Strings(impact.lost), " "); got != c.lost {
 				t.Errorf("lost %q, want %q", got, c.lost)
 			}
@@ -110,10 +110,11 @@ func TestChangeOfOneSiteSamplesOnlyItsHosts(t *testing.T) {
 	if n := tableWithout(after, settledHosts(before, after)).State().Node("shop-1").ContextCount(); n != 2 {
 		t.Errorf("the preview compiles %d contexts", n)
 	}
-	if impact := Of(before, after); len(impact.lost)+len(impact.warnings) > 0 {
+	change := between(before, after)
+if impact := change.siteImpact(); len(impact.lost)+len(impact.warnings) > 0 {
 		t.Errorf("%+v", impact)
 	}
-	if n := testing.AllocsPerRun(1, func() { Of(before, after) }); n > 0 {
+	if n := testing.AllocsPerRun(1, func() { change.siteImpact() }); n > 0 {
 		t.Errorf("the same question again needs %.0f allocations", n)
 	}
 }
