@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
@@ -64,11 +65,7 @@ const userHeader = "Sec-Quorate-User"
 
 // caller is the authorized sender of a request.
 type caller struct {
-	// name is recorded in the history. It is the token name or, without tokens, the user name that
-	// the client sent or its address.
-	name     string
-	role     string // the token's role, or that of roleWithoutToken
-	balancer string // the only balancer that the deploy role can change
+	control.Caller
 	hasToken bool
 }
 
@@ -85,9 +82,9 @@ func callerOf(r *http.Request) caller {
 func UserOf(r *http.Request) (name, role string) {
 	c := callerOf(r)
 	if c.hasToken {
-		name = c.name
+		name = c.Name
 	}
-	return name, c.role
+	return name, c.Role
 }
 
 // An authorizer returns the sender of a request, or an error if it lacks the permission. It can add
@@ -120,14 +117,14 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, need permissi
 		return caller{}, err
 	}
 	if user := r.Header.Get(userHeader); user != "" {
-		return caller{name: user, role: role}, nil
+		return caller{Name: user, Role: role}, nil
 	}
 	if change || need.role == api.RoleAdmin || s.listensOnLoopback() {
 		if err := s.checkHost(r); err != nil {
 			return caller{}, err
 		}
 	}
-	return caller{name: cmp.Or(consoleUserName(r), remoteHost(r)), role: role}, nil
+	return caller{Name: cmp.Or(consoleUserName(r), remoteHost(r)), Role: role}, nil
 }
 
 // authorizeBrowser is the authorizer of the console. It makes a browser prompt for a missing token.
@@ -163,7 +160,7 @@ func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, need per
 		why = "token " + t.Name + " expired at " + t.expires.UTC().Format(time.RFC3339)
 	case t.allows(r, need):
 		s.uses.Store(t.Name, time.Now())
-		return caller{name: t.Name, role: t.Role, balancer: t.Balancer, hasToken: true}, nil
+		return caller{Name: t.Name, Role: t.Role, Balancer: t.Balancer, TeamTokens: s.teamTokens(t.Balancer), hasToken: true}, nil
 	case t.Role == api.RoleDeploy:
 		why = "token " + t.Name + " has the deploy role, which can only drain, hold, release, roll and roll out in the balancer " + t.Balancer + "; ask an operator"
 	case t.replicated:
@@ -273,7 +270,7 @@ func (s *Server) lookupToken(token string) (found *Token) {
 	}
 	if found == nil {
 		text := []byte(hex.EncodeToString(hash[:]))
-		for _, t := range s.cfg.ReplicatedTokens() {
+		for _, t := range s.replicatedTokens() {
 			if subtle.ConstantTimeCompare([]byte(t.Hash), text) == 1 {
 				found = &Token{Name: t.Name, Role: t.Role, Balancer: t.Balancer, replicated: true}
 				if t.Expires != 0 {
@@ -343,4 +340,29 @@ func (s *Server) cancelRevoked() {
 			_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(5 * time.Second))
 		}
 	}
+}
+
+// authorizeLink is the authorizer of the manager page. Its commands are GET requests, so without tokens the Host header
+// is always checked.
+func (s *Server) authorizeLink(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
+	if s.tokens.Load() == nil {
+		role, err := s.roleWithoutToken(r, need)
+		return caller{Name: remoteHost(r), Role: role}, cmp.Or(err, s.checkHost(r))
+	}
+	w.Header().Set("WWW-Authenticate", basicChallenge)
+	c, err := s.authorizeToken(w, r, need)
+	if err == nil {
+		w.Header().Del("WWW-Authenticate")
+	}
+	return c, err
+}
+
+// authorizerKey is the key of the route's authorizer in the context of a request.
+type authorizerKey struct{}
+
+// Authorize returns the sender of a request for a page, or an error if the sender lacks a role that is higher than the
+// page's own.
+func Authorize(w http.ResponseWriter, r *http.Request, role string) (control.Caller, error) {
+	c, err := r.Context().Value(authorizerKey{}).(authorizer)(w, r, permission{role: role})
+	return c.Caller, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/test/apitest"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -24,12 +25,10 @@ func tokenOf(name, role string) Token {
 
 // A long-running response ends when its token is removed or demoted. Other responses continue.
 func TestRevokedTokenCancelsLongResponses(t *testing.T) {
-	f := newFakeCluster(t)
-	s := runServer(t, func(c *Config) {
-		f.wireOperations(c)
-		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, _ appid.ID) api.Drain {
-			return api.Drain{Route: string(r), InFlight: 1}
-		}
+	f := apitest.NewCluster(t)
+	f.DrainProgress = func(r fsm.JVMRoute, _ appid.ID) api.Drain { return api.Drain{Route: string(r), InFlight: 1} }
+	s := runServer(t, func(c *testConfig) {
+		c.Control = f.Control()
 		c.Tokens = []Token{tokenOf("gone", "drain"), tokenOf("lowered", "admin"), tokenOf("kept", "drain")}
 		c.Events = func(ctx context.Context, _ api.Since) (iter.Seq[api.Event], error) {
 			return func(yield func(api.Event) bool) {
@@ -55,10 +54,10 @@ func TestRevokedTokenCancelsLongResponses(t *testing.T) {
 	watch("kept")
 	drained := make(chan int, 1)
 	go func() {
-		code, _ := sendChange(t, "POST", url+"/api/v1/workers/app-1/drain", `{"timeout":60}`, "Authorization", "Bearer gone")
+		code, _ := apitest.Send(t, "POST", url+"/api/v1/workers/app-1/drain", `{"timeout":60}`, "Authorization", "Bearer gone")
 		drained <- code
 	}()
-	testenv.Eventually(t, "the drain request is waiting", func() bool { return len(f.commands()) > 0 })
+	testenv.Eventually(t, "the drain request is waiting", func() bool { return len(f.Commands()) > 0 })
 	if err := s.SetTokens([]Token{tokenOf("lowered", "view"), tokenOf("kept", "admin")}); err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +79,7 @@ func TestRevokedTokenCancelsLongResponses(t *testing.T) {
 
 // An authorization error names the required role and the setting that grants it.
 func TestAuthErrorsNameTheSetting(t *testing.T) {
-	url := startServer(t, func(c *Config) { c.Tokens = []Token{tokenOf("ops", "view")} })
+	url := startServer(t, func(c *testConfig) { c.Tokens = []Token{tokenOf("ops", "view")} })
 	for token, want := range map[string]string{
 		"":      "a token with the admin role is required: no token was supplied",
 		"wrong": "a token with the admin role is required: the supplied token is not listed in admin.tokens_file or by `quorate tokens list`",
@@ -90,33 +89,33 @@ func TestAuthErrorsNameTheSetting(t *testing.T) {
 			t.Errorf("%q: %d %s", token, code, body)
 		}
 	}
-	url = startServer(t, func(c *Config) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
+	url = startServer(t, func(c *testConfig) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
 	if _, body := requestWithToken(t, "GET", url+"/api/v1/status", ""); !strings.Contains(body, "127.0.0.1 is not allowed by admin.allowed_cidrs") {
 		t.Errorf("%s", body)
 	}
 
-	f := newFakeCluster(t)
-	url = f.startAPI(t, nil) + "/api/v1/workers/app-1/hold"
+	f := apitest.NewCluster(t)
+	url = startAPI(t, f, nil) + "/api/v1/workers/app-1/hold"
 	for body, want := range map[string]string{
 		`{"reason":"a\nb"}`: "the reason must be one line without control characters",
 		`{"reason":"` + strings.Repeat("x", 1025) + `"}`:   "the reason is 1025 bytes long; the limit is 1024 bytes",
 		`{"reason":"` + strings.Repeat("x", 64<<10) + `"}`: "the request body exceeds this endpoint's limit of 64 KiB",
 	} {
 		// With Expect, the client does not send a body that the server rejects unread, which would cause a reset.
-		if code, got := sendChange(t, "POST", url, body, "X-Quorate-Request", "1", "Expect", "100-continue"); code != 400 || got["detail"] != want {
+		if code, got := apitest.Send(t, "POST", url, body, "X-Quorate-Request", "1", "Expect", "100-continue"); code != 400 || got["detail"] != want {
 			t.Errorf("%d %v, want %s", code, got, want)
 		}
 	}
-	if len(f.commands()) != 0 {
-		t.Errorf("held: %v", f.commands())
+	if len(f.Commands()) != 0 {
+		t.Errorf("held: %v", f.Commands())
 	}
 }
 
 // Browsers attach the Basic password to cross-site requests too, so a change also requires the
 // X-Quorate-Request header, which other sites cannot send.
 func TestBasicAuthResistsCrossSiteRequests(t *testing.T) {
-	f := newFakeCluster(t)
-	url := f.startAPI(t, func(c *Config) {
+	f := apitest.NewCluster(t)
+	url := startAPI(t, f, func(c *testConfig) {
 		c.Tokens = []Token{tokenOf("ops", "drain"), tokenOf("guest", "view")}
 		c.Console = map[string]http.Handler{"GET /{$}": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			name, role := UserOf(r)
@@ -127,13 +126,13 @@ func TestBasicAuthResistsCrossSiteRequests(t *testing.T) {
 		return "Basic " + base64.StdEncoding.EncodeToString([]byte("whoever:"+token))
 	}
 	for _, none := range []string{"", password("wrong")} {
-		if a := get(t, url+"/", "Authorization", none); a.code != 401 || !strings.HasPrefix(a.header.Get("WWW-Authenticate"), "Basic ") {
-			t.Errorf("%q: %d %v", none, a.code, a.header)
+		if a := apitest.Get(t, url+"/", "Authorization", none); a.Code != 401 || !strings.HasPrefix(a.Header.Get("WWW-Authenticate"), "Basic ") {
+			t.Errorf("%q: %d %v", none, a.Code, a.Header)
 		}
 	}
 	for token, want := range map[string]string{"ops": "ops may drain", "guest": "guest may view"} {
-		if a := get(t, url+"/", "Authorization", password(token)); a.code != 200 || a.body != want {
-			t.Errorf("%d %s, want %s", a.code, a.body, want)
+		if a := apitest.Get(t, url+"/", "Authorization", password(token)); a.Code != 200 || a.Body != want {
+			t.Errorf("%d %s, want %s", a.Code, a.Body, want)
 		}
 	}
 
@@ -149,37 +148,123 @@ func TestBasicAuthResistsCrossSiteRequests(t *testing.T) {
 		"an old browser":                {"ops", nil, 403},
 		"the console, without the role": {"guest", []string{"Sec-Fetch-Site", "same-origin", "Sec-Fetch-Mode", "cors", "X-Quorate-Request", "1"}, 401},
 	} {
-		if code, got := sendChange(t, "POST", hold, "{}", append(c.header, "Authorization", password(c.token))...); code != c.code {
+		if code, got := apitest.Send(t, "POST", hold, "{}", append(c.header, "Authorization", password(c.token))...); code != c.code {
 			t.Errorf("%s: %d %v, want %d", what, code, got, c.code)
 		}
 	}
-	if len(f.commands()) != 0 {
-		t.Errorf("changed: %v", f.commands())
+	if len(f.Commands()) != 0 {
+		t.Errorf("changed: %v", f.Commands())
 	}
-	if code, got := sendChange(t, "POST", hold, "{}", "Authorization", password("ops"), "X-Quorate-Request", "1"); code != 200 || len(f.commands()) != 1 || f.commands()[0].By != "ops" {
-		t.Errorf("the console: %d %v, %v", code, got, f.commands())
+	if code, got := apitest.Send(t, "POST", hold, "{}", "Authorization", password("ops"), "X-Quorate-Request", "1"); code != 200 || len(f.Commands()) != 1 || f.Commands()[0].By != "ops" {
+		t.Errorf("the console: %d %v, %v", code, got, f.Commands())
 	}
 
 	// Another site can link to the console but cannot embed its resources.
 	status := url + "/api/v1/status"
-	if a := get(t, status, "Authorization", password("ops"), "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "no-cors"); a.code != 403 {
-		t.Errorf("a script tag of another site: %d %s", a.code, a.body)
+	if a := apitest.Get(t, status, "Authorization", password("ops"), "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "no-cors"); a.Code != 403 {
+		t.Errorf("a script tag of another site: %d %s", a.Code, a.Body)
 	}
-	if a := get(t, url+"/", "Authorization", password("ops"), "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate"); a.code != 200 {
-		t.Errorf("a link: %d %s", a.code, a.body)
+	if a := apitest.Get(t, url+"/", "Authorization", password("ops"), "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "navigate"); a.Code != 200 {
+		t.Errorf("a link: %d %s", a.Code, a.Body)
 	}
-	if a := do(t, "OPTIONS", hold, "Origin", "http://elsewhere.example", "Access-Control-Request-Headers", "X-Quorate-Request"); a.code < 400 || a.header.Get("Access-Control-Allow-Headers") != "" {
-		t.Errorf("the question whether another site may send the header: %d %v", a.code, a.header)
+	if a := apitest.Do(t, "OPTIONS", hold, "Origin", "http://elsewhere.example", "Access-Control-Request-Headers", "X-Quorate-Request"); a.Code < 400 || a.Header.Get("Access-Control-Allow-Headers") != "" {
+		t.Errorf("the question whether another site may send the header: %d %v", a.Code, a.Header)
 	}
 }
 
-// Without the console, / redirects to the manager page or to the status.
-func TestRootWithoutConsoleShowsFallbackPage(t *testing.T) {
-	f := newFakeCluster(t)
-	if a := get(t, startServer(t, func(c *Config) { c.Manager = f.managerConfig() })+"/"); !strings.Contains(a.body, "quorate/0.1.0") {
-		t.Errorf("not the manager page: %d %s", a.code, a.body)
+// Without tokens, other sites must not be able to abuse an operator's browser.
+func TestCrossSiteRequestsAreRejected(t *testing.T) {
+	f := apitest.NewCluster(t)
+	wide := func(c *testConfig) { c.Address = "0.0.0.0:0" }
+	loop := startAPI(t, f, nil)
+	open := strings.Replace(startAPI(t, f, wide), "[::]", "127.0.0.1", 1)
+	const change, look = "/api/v1/workers/app-1/drain", "/api/v1/workers"
+	for _, c := range []struct {
+		what, method, url string
+		header            []string
+		code              int
+	}{
+		{"a form elsewhere", "POST", loop + change, []string{"Origin", "http://evil.example"}, 403},
+		{"a change by rebinding", "POST", loop + change, []string{"Host", "evil.example:7302", "X-Quorate-Request", "1"}, 421},
+		{"a look by rebinding", "GET", loop + look, []string{"Host", "evil.example:7302"}, 421},
+		{"a preflight", "OPTIONS", loop + change, []string{"Origin", "http://evil.example", "Access-Control-Request-Method", "POST"}, 405},
+		{"localhost", "POST", loop + change, []string{"Host", "localhost:7302", "X-Quorate-Request", "1"}, 200},
+		{"an address", "GET", loop + look, []string{"Host", "[::1]:7302"}, 200},
+		{"the command line, by any name", "POST", loop + change, []string{"Host", "lb1:7302", "X-Quorate-Request", "1", userHeader, "ops"}, 200},
+		{"a form elsewhere, open listener", "POST", open + change, nil, 403},
+		{"a change by rebinding, open listener", "POST", open + change, []string{"Host", "evil.example:7302", "X-Quorate-Request", "1"}, 421},
+		{"Prometheus by name, open listener", "GET", open + look, []string{"Host", "lb1:7302"}, 200},
+	} {
+		if code, got := apitest.Send(t, c.method, c.url, "", c.header...); code != c.code {
+			t.Errorf("%s: %d %v, want %d", c.what, code, got, c.code)
+		}
 	}
-	if a := get(t, startServer(t, nil)+"/"); !strings.Contains(a.body, `"problems"`) {
-		t.Errorf("not the status: %d %s", a.code, a.body)
+}
+
+func TestChangesRequireTheirRole(t *testing.T) {
+	f := apitest.NewCluster(t)
+	var tokens []Token
+	for _, role := range []string{"view", "drain", "admin"} {
+		tokens = append(tokens, Token{Name: role, Role: role, Hash: sha256.Sum256([]byte(role))})
+	}
+	url := startAPI(t, f, func(c *testConfig) {
+		c.Tokens, c.Allowed = tokens, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	}) + "/api/v1/workers/app-1"
+	for _, c := range []struct {
+		method, path string
+		codes        [3]int // expected status for the view, drain and admin roles
+	}{
+		{"GET", "/drain", [3]int{200, 200, 200}},
+		{"POST", "/drain", [3]int{401, 200, 200}},
+		{"POST", "/release", [3]int{401, 200, 200}},
+		{"DELETE", "", [3]int{401, 401, 200}},
+	} {
+		for i, token := range tokens {
+			code, got := apitest.Send(t, c.method, url+c.path, "", "Authorization", "Bearer "+token.Name, userHeader, "somebody else")
+			if code != c.codes[i] {
+				t.Errorf("%s %s with the role %s: %d %v, want %d", c.method, c.path, token.Role, code, got, c.codes[i])
+			}
+		}
+	}
+	if c := f.Commands()[0]; c.By != "drain" {
+		t.Errorf("by %q, want the token's name", c.By)
+	}
+}
+
+// The history records the user, and whether a change came from the API, the command line or the
+// console.
+func TestChangeSourceIsRecorded(t *testing.T) {
+	f := apitest.NewCluster(t)
+	url := startAPI(t, f, nil) + "/api/v1/workers/app-1/drain"
+	for _, c := range []struct {
+		header     []string
+		by, source string
+	}{
+		{nil, "127.0.0.1", "api:127.0.0.1"},
+		{[]string{userHeader, "ops"}, "ops", "cli:ops"},
+		{[]string{consoleHeader, ""}, "127.0.0.1", "console:127.0.0.1"},
+		{[]string{consoleHeader, "%C3%84nne%20B."}, "Änne B.", "console:Änne B."},
+		{[]string{consoleHeader, "a%0Ab"}, "127.0.0.1", "console:127.0.0.1"},
+		{[]string{consoleHeader, strings.Repeat("x", 101)}, "127.0.0.1", "console:127.0.0.1"},
+	} {
+		if code, got := apitest.Send(t, "POST", url, `{"reason":"x"}`, append(c.header, "X-Quorate-Request", "1")...); code != 200 {
+			t.Errorf("%q: %d %v", c.header, code, got)
+		}
+		if last := f.Commands()[len(f.Commands())-1]; last.By != c.by || last.Source != c.source {
+			t.Errorf("%q: by %q, source %q", c.header, last.By, last.Source)
+		}
+	}
+}
+
+// With tokens, the history records the token name and ignores the name that the user entered.
+func TestChangeSourceUsesTokenName(t *testing.T) {
+	f := apitest.NewCluster(t)
+	url := startAPI(t, f, func(c *testConfig) {
+		c.Tokens = []Token{{Name: "ops", Role: "drain", Hash: sha256.Sum256([]byte("secret"))}}
+	})
+	code, got := apitest.Send(t, "POST", url+"/api/v1/workers/app-1/drain", "", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(":secret")),
+		"X-Quorate-Request", "1", consoleHeader, "somebody%20else")
+	if code != 200 || f.Commands()[0].By != "ops" || f.Commands()[0].Source != "console:ops" {
+		t.Errorf("%d %v, made %+v", code, got, f.Commands())
 	}
 }

@@ -11,24 +11,22 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 func TestNoChangeSucceedsWithoutAQuorum(t *testing.T) {
-	s := startFullServer(t, func(c *Config) {
-		read := c.Operate.Read
-		c.Operate.Read = func(ctx context.Context) (*fsm.State, time.Duration, error) {
-			state, _, err := read(ctx)
-			return state, time.Second, err
-		}
-		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return nil, errors.New("no leader") }
-	})
+	s := startFullServer(t, nil)
+	s.Cluster.ReadError = raftnode.ErrNoLeader
 	var local []string
 	for _, e := range allEndpoints(t) {
 		method, target, body := exampleRequest(e.Pattern())
@@ -47,25 +45,24 @@ func TestNoChangeSucceedsWithoutAQuorum(t *testing.T) {
 		}
 		for _, target := range targets {
 			before := s.changes.Load()
-			code, got := sendChange(t, method, s.url+target, body, "X-Quorate-Request", "1")
+			code, got := apitest.Send(t, method, s.url+target, body, "X-Quorate-Request", "1")
 			if code != 503 || got["code"] != "no_quorum" || s.changes.Load() != before {
 				t.Errorf("%s %s: %d %v", method, target, code, got)
 			}
 		}
 	}
 	slices.Sort(local)
-	wantEqual(t, "the local changes", local, []string{"/api/v1/init", "/api/v1/logs/reopen", "/api/v1/reload", "/api/v1/restart"})
+	apitest.WantEqual(t, "the local changes", local, []string{"/api/v1/init", "/api/v1/logs/reopen", "/api/v1/reload", "/api/v1/restart"})
 	if code, _ := s.request(t, "GET", "/api/v1/workers/app-1/drain", ""); code != 200 {
 		t.Errorf("a query: %d", code)
 	}
 }
 
-func TestMissingQuorumIsExplainedByTheCallback(t *testing.T) {
-	a := newTestAPI(t, func(c *Config) {
-		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return nil, errors.New("the disk is full") }
-	})
-	wantEqual(t, "the detail", a.call("POST /api/v1/workers/app-1/release", "").wantRejected(503, "").Detail, "the disk is full")
-	a.call("POST /api/v1/workers/app-1/release", `{"keep": -1}`).wantRejected(400, "keep") // validation comes first
+func TestMissingQuorumIsExplained(t *testing.T) {
+	a := newTestAPI(t, nil)
+	a.Cluster.ReadError = fmt.Errorf("%w: %w", raftnode.ErrUnwritable, syscall.ENOSPC)
+	apitest.WantContains(t, a.Call("POST /api/v1/workers/app-1/release", "").WantRejected(503, "").Detail, "cannot write to its disk: no space left on device. Run `quorate status`")
+	a.Call("POST /api/v1/workers/app-1/release", `{"keep": -1}`).WantRejected(400, "keep") // validation comes first
 }
 
 func TestEveryReasonIsValidated(t *testing.T) {
@@ -85,7 +82,7 @@ func TestEveryReasonIsValidated(t *testing.T) {
 		} else {
 			body = strings.Replace(body, "{", `{"reason": "a\nb", `, 1)
 		}
-		a.call(method+" "+target, body).wantRejected(400, "reason")
+		a.Call(method+" "+target, body).WantRejected(400, "reason")
 	}
 	if checked < 20 {
 		t.Errorf("only %d requests have a reason", checked)
@@ -108,75 +105,58 @@ func TestErrorsOfCallbacksGetACode(t *testing.T) {
 		{tooEarlyError{cause}, endpoint.Error{Code: "before_history", Summary: "history not readable", Earliest: "812"}},
 	} {
 		c.want.Detail = "cause"
-		wantEqual(t, reflect.TypeOf(c.err).String(), *api.ErrorResponse(c.err), c.want)
+		apitest.WantEqual(t, reflect.TypeOf(c.err).String(), *api.ErrorResponse(c.err), c.want)
 	}
 }
 
 func TestErrorsOfTheRouterHaveACode(t *testing.T) {
 	a := newTestAPI(t, nil)
 	for _, c := range []struct {
-		reply  reply
+		reply  apitest.Reply
 		status int
 		code   endpoint.Code
 	}{
-		{a.call("GET /api/v1/nothing", ""), 404, "unknown_endpoint"},
-		{a.call("POST /api/v1/workers/app-9/hold", ""), 404, "not_found"},
-		{a.call("PUT /api/v1/status", ""), 405, "method_not_allowed"},
-		{a.call("POST /api/v1/init?force=true", ""), 400, "unknown_parameter"},
-		{a.call("POST /api/v1/workers?replace=1", ""), 400, "invalid_request"},
-		{a.call("POST /api/v1/init", strings.Repeat(" ", endpoint.DefaultMaxBody+1)), 400, "body_too_large"},
-		{a.call("POST /api/v1/init", "", "X-Quorate-Request", ""), 403, "forbidden"},
+		{a.Call("GET /api/v1/nothing", ""), 404, "unknown_endpoint"},
+		{a.Call("POST /api/v1/workers/app-9/hold", ""), 404, "not_found"},
+		{a.Call("PUT /api/v1/status", ""), 405, "method_not_allowed"},
+		{a.Call("POST /api/v1/init?force=true", ""), 400, "unknown_parameter"},
+		{a.Call("POST /api/v1/workers?replace=1", ""), 400, "invalid_request"},
+		{a.Call("POST /api/v1/init", strings.Repeat(" ", endpoint.DefaultMaxBody+1)), 400, "body_too_large"},
+		{a.Call("POST /api/v1/init", "", "X-Quorate-Request", ""), 403, "forbidden"},
 	} {
-		wantEqual(t, c.reply.request, decodeReply[endpoint.Error](c.reply, c.status).Code, c.code)
+		apitest.WantEqual(t, c.reply.Request, apitest.Decode[endpoint.Error](c.reply, c.status).Code, c.code)
 	}
 }
 
 func TestUnknownTokenIsFinalOnlyOnAReadyReplica(t *testing.T) {
 	var reasons []string
-	a := newTestAPI(t, func(c *Config) {
+	a := newTestAPI(t, func(c *testConfig) {
 		withTokens(c)
 		c.NotReady = func() []string { return reasons }
 	})
 	codeFor := func(token string) endpoint.Code {
-		return decodeReply[endpoint.Error](a.callAs(token, "GET /api/v1/tokens", ""), http.StatusUnauthorized).Code
+		return apitest.Decode[endpoint.Error](a.CallAs(token, "GET /api/v1/tokens", ""), http.StatusUnauthorized).Code
 	}
-	wantEqual(t, "on a ready replica", codeFor("replicated"), endpoint.Unauthorized)
+	apitest.WantEqual(t, "on a ready replica", codeFor("replicated"), endpoint.Unauthorized)
 	reasons = []string{"workers not known yet"}
-	wantEqual(t, "on a joining replica", codeFor("replicated"), endpoint.TokenUnverified)
-	wantEqual(t, "with a role that is too low", codeFor("view"), endpoint.Unauthorized)
-	wantEqual(t, "without a token", codeFor(""), endpoint.Unauthorized)
+	apitest.WantEqual(t, "on a joining replica", codeFor("replicated"), endpoint.TokenUnverified)
+	apitest.WantEqual(t, "with a role that is too low", codeFor("view"), endpoint.Unauthorized)
+	apitest.WantEqual(t, "without a token", codeFor(""), endpoint.Unauthorized)
 }
 
 func TestWaitForProvisionalWorkersDoesNotStopARollingRestart(t *testing.T) {
 	for want, reasons := range map[int][]string{http.StatusOK: {endpoint.AwaitingWorkers}, http.StatusServiceUnavailable: {"stopping", endpoint.AwaitingWorkers}} {
-		s := &Server{cfg: minimalConfig()}
+		s := &Server{cfg: minimalConfig().Config}
 		s.cfg.NotReady = func() []string { return reasons }
 		response := httptest.NewRecorder()
 		s.checkJoined(&call{response: response, request: httptest.NewRequest("GET", "/", nil)}, nil)
-		wantEqual(t, "status", response.Code, want)
-	}
-}
-
-func TestFailureToReadTheStateIsReported(t *testing.T) {
-	a := newRollAPI(t, func(c *Config) {
-		c.Operate.Read = func(context.Context) (*fsm.State, time.Duration, error) {
-			return nil, time.Second, errors.New("stopping")
-		}
-		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return nil, errors.New("stopping") }
-	})
-	for _, request := range []string{
-		"GET /api/v1/rollouts", "GET /api/v1/rolls", "GET /api/v1/tokens", "GET /api/v1/workers/app-1/ready", "POST /api/v1/workers/app-1/hold",
-	} {
-		wantEqual(t, request, a.call(request, "").wantRejected(503, "").Detail, "stopping")
+		apitest.WantEqual(t, "status", response.Code, want)
 	}
 }
 
 func TestResponsesDeclareTheirMediaType(t *testing.T) {
-	a := newTestAPI(t, func(c *Config) {
+	a := newTestAPI(t, func(c *testConfig) {
 		c.Bundle = func(context.Context, io.Writer) error { return nil }
-		c.Operate.Backup = func(context.Context) (func(io.Writer) error, time.Duration, error) {
-			return func(io.Writer) error { return nil }, 0, nil
-		}
 	})
 	for request, want := range map[string]http.Header{
 		"GET /api/v1/hosts":               {"Content-Type": {"application/json"}, "X-Content-Type-Options": {"nosniff"}},
@@ -185,18 +165,18 @@ func TestResponsesDeclareTheirMediaType(t *testing.T) {
 		"GET /api/v1/profiles/goroutine":  {"Content-Type": {"application/octet-stream"}},
 		"HEAD /api/v1/profiles/goroutine": {"Content-Type": {"application/octet-stream"}},
 	} {
-		r := a.call(request, "").wantStatus(200)
+		r := a.Call(request, "").WantStatus(200)
 		for name, values := range want {
-			wantEqual(t, request+" "+name, r.Header().Values(name), values)
+			apitest.WantEqual(t, request+" "+name, r.Header().Values(name), values)
 		}
 	}
-	wantEqual(t, "the size of a HEAD response", a.call("HEAD /api/v1/profiles/goroutine", "").Body.Len(), 0)
+	apitest.WantEqual(t, "the size of a HEAD response", a.Call("HEAD /api/v1/profiles/goroutine", "").Body.Len(), 0)
 }
 
 func TestJSONLeavesArrowsUnescaped(t *testing.T) {
 	w := httptest.NewRecorder()
 	writeJSON(w, http.StatusOK, "1 -> 2")
-	wantEqual(t, "the body", w.Body.String(), "\"1 -> 2\"\n")
+	apitest.WantEqual(t, "the body", w.Body.String(), "\"1 -> 2\"\n")
 }
 
 // deadlineRecorder is a response that records the changes of its read deadline.
@@ -212,12 +192,12 @@ func (w *deadlineRecorder) SetReadDeadline(deadline time.Time) error {
 
 func TestOnlyLongResponsesLiftTheReadTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newTestAPI(t, func(c *Config) {
+		a := newTestAPI(t, func(c *testConfig) {
 			c.Events = func(context.Context, api.Since) (iter.Seq[api.Event], error) {
 				return func(func(api.Event) bool) {}, nil
 			}
 		})
-		drain := serve(a.Server, api.DrainApplication, a.changeApplication(fsm.OpDrain))
+		drain := decide(a.Server, api.DrainApplication, control.ChangeApplication(fsm.OpDrain))
 		record := func(context.Context, time.Duration) ([]byte, error) { return nil, nil }
 		for _, c := range []struct {
 			route route
@@ -231,7 +211,7 @@ func TestOnlyLongResponsesLiftTheReadTimeout(t *testing.T) {
 		} {
 			w := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}
 			c.route.handler(w, httptest.NewRequestWithContext(t.Context(), c.route.endpoint.Method, "http://localhost/", strings.NewReader(c.body)))
-			wantEqual(t, c.route.pattern+" "+c.body, w.deadlines, c.want)
+			apitest.WantEqual(t, c.route.pattern+" "+c.body, w.deadlines, c.want)
 		}
 	})
 }
@@ -241,60 +221,38 @@ func TestTokenIsAcceptedIfItArrivesWhileTheReplicaBecomesReady(t *testing.T) {
 	a.cfg.NotReady = func() []string {
 		command := fsm.AddToken(fsm.Token{Name: "alice", Role: "view", Hash: fmt.Sprintf("%x", tokenOf("secret", "").Hash)})
 		command.Origin = fsm.FromOperator
-		a.cluster.mustApply(t, command)
+		a.Cluster.MustApply(t, command)
 		return nil
 	}
-	a.callAs("secret", "GET /api/v1/hosts", "").wantStatus(200)
+	a.CallAs("secret", "GET /api/v1/hosts", "").WantStatus(200)
 }
 
 func TestOnlyMembersChangeBeforeTheAutomaticRaise(t *testing.T) {
-	const obstacle = "lb3 is not running"
-	s := startFullServer(t, func(c *Config) {
-		old := newClusterAt(t, fsm.MinSchema-1).state()
-		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return old, nil }
-		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &api.Refused{Detail: obstacle} }
+	synctest.Test(t, func(t *testing.T) {
+		a := openTestAPI(t, apitest.NewClusterAt(t, fsm.MinSchema-1), nil)
+		var allowed []string
+		for _, e := range allEndpoints(t) {
+			method, target, body := exampleRequest(e.Pattern())
+			switch {
+			case e.ChangesMembers:
+				allowed = append(allowed, e.Name)
+				a.Call(method+" "+target, body).WantStatus(200)
+			case e.NeedsQuorum():
+				apitest.WantContains(t, a.Call(method+" "+target, body).WantRejected(409, "").Detail, "nothing was changed, because")
+			}
+		}
+		slices.Sort(allowed)
+		apitest.WantEqual(t, "the allowed changes", allowed, []string{"RemoveReplica", "TransferLeadership"})
 	})
-	var allowed []string
-	for _, e := range allEndpoints(t) {
-		if !e.NeedsQuorum() {
-			continue
-		}
-		method, target, body := exampleRequest(e.Pattern())
-		if e.ChangesMembers {
-			allowed = append(allowed, e.Name)
-			if code, changed := s.request(t, method, target, body); code != 200 || !changed {
-				t.Errorf("%s: %d, changed %t", e.Name, code, changed)
-			}
-			continue
-		}
-		targets := []string{target}
-		if e.DryRunRole != "" {
-			targets = append(targets, target+"?dry_run=true")
-		}
-		for _, target := range targets {
-			before := s.changes.Load()
-			code, got := sendChange(t, method, s.url+target, body, "X-Quorate-Request", "1")
-			if code != 409 || got["detail"] != obstacle || s.changes.Load() != before {
-				t.Errorf("%s %s: %d %v", method, target, code, got)
-			}
-		}
-	}
-	slices.Sort(allowed)
-	wantEqual(t, "the allowed changes", allowed, []string{"RemoveReplica", "TransferLeadership"})
 }
 
 func TestChangeContinuesWithTheRaisedState(t *testing.T) {
-	f, waits := newClusterAt(t, fsm.MinSchema-1), 0
-	a := f.openAPI(t, func(c *Config) {
-		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) {
-			waits++
-			f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.MinSchema})
-			f.addWorker(t, "late", "shop", "localhost", "/shop") // only the raised state has it
-			return f.state(), nil
-		}
+	synctest.Test(t, func(t *testing.T) {
+		f := apitest.NewClusterAt(t, fsm.MinSchema-1)
+		raised := apitest.NewCluster(t)
+		raised.AddWorker(t, "late", "shop", "localhost", "/shop") // only the raised state has it
+		time.AfterFunc(time.Second, func() { f.Reset(raised.Current()) })
+		openTestAPI(t, f, nil).Call("POST /api/v1/workers/late/drain", "").WantStatus(200)
+		apitest.WantEqual(t, "the worker is drained", f.Current().Node("late").Hold.Mode != fsm.HoldNone, true)
 	})
-	a.call("POST /api/v1/workers/late/drain", "").wantStatus(200)
-	wantEqual(t, "the worker is drained", f.state().Node("late").Hold.Mode != fsm.HoldNone, true)
-	a.call("POST /api/v1/workers/late/release", "").wantStatus(200)
-	wantEqual(t, "the waits", waits, 1)
 }

@@ -44,7 +44,7 @@ func (s *Server) refuseExcluded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		socket := r.Context().Value(socketKey{}).(net.Conn)
 		if len(r.TLS.VerifiedChains) > 0 && !s.cfg.Verified.Contains(socket) {
-			writeError(w, endpoint.Errorf(endpoint.Forbidden, "the client certificate is no longer trusted"))
+			WriteError(w, endpoint.Errorf(endpoint.Forbidden, "the client certificate is no longer trusted"))
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/test/apidoc"
+	"github.com/quorate/quorate/test/apitest"
 	"github.com/quorate/quorate/test/golden"
 )
 
@@ -77,13 +78,13 @@ func TestGeneratedDocumentationIsCurrent(t *testing.T) {
 }
 
 func TestDescriptionIsServedWithoutAToken(t *testing.T) {
-	r := newTestAPI(t, withTokens).call("GET /api/v1/openapi.json", "")
-	description := decodeReply[struct {
+	r := newTestAPI(t, withTokens).Call("GET /api/v1/openapi.json", "")
+	description := apitest.Decode[struct {
 		OpenAPI string
 		Paths   map[string]any
 	}](r, 200)
-	wantEqual(t, "the version", description.OpenAPI, "3.1.0")
-	wantEqual(t, "the media type", r.Header().Get("Content-Type"), "application/json")
+	apitest.WantEqual(t, "the version", description.OpenAPI, "3.1.0")
+	apitest.WantEqual(t, "the media type", r.Header().Get("Content-Type"), "application/json")
 	for _, e := range allEndpoints(t) {
 		if description.Paths[e.Path] == nil {
 			t.Errorf("the description lacks %s", e.Path)
@@ -107,7 +108,7 @@ func TestDeclarationsAreConsistent(t *testing.T) {
 		if name := endpoint.Wildcard(e.Path); name != "" {
 			wildcards = []string{name}
 		}
-		wantEqual(t, "the path fields of "+e.Name, names(endpoint.InPath), wildcards)
+		apitest.WantEqual(t, "the path fields of "+e.Name, names(endpoint.InPath), wildcards)
 		if !e.Changes() {
 			continue
 		}
@@ -120,11 +121,11 @@ func TestDeclarationsAreConsistent(t *testing.T) {
 }
 
 func TestDescriptionHasTheSharedSettingsWithoutDefaults(t *testing.T) {
-	description := decodeReply[struct {
+	description := apitest.Decode[struct {
 		Paths map[string]map[string]struct{ RequestBody json.RawMessage }
-	}](newTestAPI(t, withTokens).call("GET /api/v1/openapi.json", ""), 200)
+	}](newTestAPI(t, withTokens).Call("GET /api/v1/openapi.json", ""), 200)
 	body := string(description.Paths[api.ChangeSettings.Path]["post"].RequestBody)
 	for key, want := range map[string]bool{`"no_context_status":`: true, `"path_prefix":`: true, `"data_dir":`: false, `"default":`: false} {
-		wantEqual(t, key, strings.Contains(body, key), want)
+		apitest.WantEqual(t, key, strings.Contains(body, key), want)
 	}
 }

@@ -8,32 +8,6 @@ import (
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
-// unavailableAs returns the response for err, with the given summary if its status is 503. It
-// returns nil if err is nil.
-func unavailableAs(summary string, err error) error {
-	if err == nil {
-		return nil
-	}
-	response := api.ErrorResponse(err)
-	if response.Code.Status() == http.StatusServiceUnavailable {
-		response.Summary = summary
-	}
-	return response
-}
-
-// changeError returns the response for the error of a change, or nil.
-func changeError(err error) error { return unavailableAs("not agreed", err) }
-
-// historyError returns the response for the error of a query against the history, or nil.
-func historyError(err error) error { return unavailableAs("history not readable", err) }
-
-// notChanged returns the response for a failed change of replicas, addresses or certificates.
-func notChanged(err error) *endpoint.Error {
-	response := api.ErrorResponse(err)
-	response.Summary = "not changed"
-	return response
-}
-
 // localFailure returns the response for the error of a local operation, or nil. It is a refusal,
 // because the cause is in the replica's files or state, not in the request.
 func localFailure(summary string, err error) error {
@@ -43,7 +17,8 @@ func localFailure(summary string, err error) error {
 	return &endpoint.Error{Code: endpoint.Refused, Summary: summary, Detail: err.Error()}
 }
 
-func writeError(w http.ResponseWriter, err error) {
+// WriteError responds with the JSON form of an error.
+func WriteError(w http.ResponseWriter, err error) {
 	response := api.ErrorResponse(err)
 	writeJSON(w, response.Code.Status(), response)
 }

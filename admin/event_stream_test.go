@@ -11,23 +11,24 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 func TestEventStreamHasIDsOnlyForLogEntries(t *testing.T) {
 	caughtUp := api.Event{}
-	a := newTestAPI(t, func(c *Config) {
+	a := newTestAPI(t, func(c *testConfig) {
 		c.Events = func(context.Context, api.Since) (iter.Seq[api.Event], error) {
 			return slices.Values([]api.Event{{Index: 5}, caughtUp, {Index: 5, Position: -1}, caughtUp, caughtUp}), nil
 		}
 	})
-	text := a.call("GET /api/v1/events", "").wantStatus(200).Body.String()
+	text := a.Call("GET /api/v1/events", "").WantStatus(200).Body.String()
 	text = regexp.MustCompile(`\{.*\}`).ReplaceAllString(text, "EVENT")
-	wantEqual(t, "the stream", text, "id: 5.0\ndata: EVENT\n\ndata: EVENT\n\n:\n\n")
+	apitest.WantEqual(t, "the stream", text, "id: 5.0\ndata: EVENT\n\ndata: EVENT\n\n:\n\n")
 }
 
 func TestEventStreamSaysThatTheReplicaStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newTestAPI(t, func(c *Config) {
+		a := newTestAPI(t, func(c *testConfig) {
 			c.Events = func(ctx context.Context, _ api.Since) (iter.Seq[api.Event], error) {
 				return func(yield func(api.Event) bool) {
 					<-ctx.Done()
@@ -41,7 +42,7 @@ func TestEventStreamSaysThatTheReplicaStops(t *testing.T) {
 		if err := a.http.Shutdown(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		wantEqual(t, "the stream", <-stream, ": "+api.StreamStops+"\n\n")
+		apitest.WantEqual(t, "the stream", <-stream, ": "+api.StreamStops+"\n\n")
 	})
 }
 
@@ -51,7 +52,7 @@ type disconnectedWriter struct{ *httptest.ResponseRecorder }
 func (disconnectedWriter) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
 
 func TestEventStreamEndsWhenAWriteFails(t *testing.T) {
-	a := newTestAPI(t, func(c *Config) {
+	a := newTestAPI(t, func(c *testConfig) {
 		c.Events = func(context.Context, api.Since) (iter.Seq[api.Event], error) {
 			return func(yield func(api.Event) bool) {
 				if yield(api.Event{Index: 5}) {
@@ -65,7 +66,7 @@ func TestEventStreamEndsWhenAWriteFails(t *testing.T) {
 
 func TestEventStreamFollowsByDefaultAndNamesTheStartOfTheHistory(t *testing.T) {
 	var asked api.Since
-	a := newTestAPI(t, func(c *Config) {
+	a := newTestAPI(t, func(c *testConfig) {
 		c.HistoryStart = func() *api.Moment { return &api.Moment{Index: 812} }
 		c.Events = func(_ context.Context, since api.Since) (iter.Seq[api.Event], error) {
 			asked = since
@@ -73,8 +74,8 @@ func TestEventStreamFollowsByDefaultAndNamesTheStartOfTheHistory(t *testing.T) {
 		}
 	})
 	for query, follows := range map[string]bool{"": true, "?follow=true": true, "?follow=false": false} {
-		r := a.call("GET /api/v1/events"+query, "").wantStatus(200)
-		wantEqual(t, "the query "+query, asked, api.Since{Follow: follows})
-		wantContains(t, r.Header().Get("History-Start"), `"index":812`)
+		r := a.Call("GET /api/v1/events"+query, "").WantStatus(200)
+		apitest.WantEqual(t, "the query "+query, asked, api.Since{Follow: follows})
+		apitest.WantContains(t, r.Header().Get("History-Start"), `"index":812`)
 	}
 }

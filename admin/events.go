@@ -11,6 +11,12 @@ import (
 	"github.com/quorate/quorate/admin/api"
 )
 
+// An eventSource is the part of *query.Service that a stream of events needs.
+type eventSource interface {
+	Events(context.Context, api.Since) (iter.Seq[api.Event], error)
+	HistoryStart() *api.Moment
+}
+
 // streamEvents streams events as they are applied, until the client disconnects or the server shuts
 // down.
 func (s *Server) streamEvents(c *call, q *api.EventsRequest) (api.Event, error) {
@@ -18,9 +24,9 @@ func (s *Server) streamEvents(c *call, q *api.EventsRequest) (api.Event, error) 
 	defer cancel()
 	defer context.AfterFunc(s.streams, cancel)()
 
-	events, err := s.cfg.Events(ctx, api.Since{Moment: q.Since, ID: q.LastEventID, Follow: q.Follow == nil || *q.Follow, Seen: q.Seen})
+	events, err := s.events.Events(ctx, api.Since{Moment: q.Since, ID: q.LastEventID, Follow: q.Follow == nil || *q.Follow, Seen: q.Seen})
 	if err != nil {
-		return api.Event{}, historyError(err)
+		return api.Event{}, api.HistoryError(err)
 	}
 	c.allowLongResponse()
 	w := c.response
@@ -45,7 +51,7 @@ func (s *Server) streamEvents(c *call, q *api.EventsRequest) (api.Event, error) 
 // setHistoryStart tells the client where the history starts, if earlier entries are missing. An
 // event or a comment would change the documented stream of events.
 func (s *Server) setHistoryStart(headers http.Header) {
-	start := s.cfg.HistoryStart()
+	start := s.events.HistoryStart()
 	if start != nil {
 		text, _ := json.Marshal(start) // cannot fail for the time of an entry
 		headers.Set("History-Start", string(text))

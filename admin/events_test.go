@@ -14,12 +14,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 func TestEventsAreStreamed(t *testing.T) {
 	var asked []api.Since
 	more := make(chan struct{})
-	url := startServer(t, func(c *Config) {
+	url := startServer(t, func(c *testConfig) {
 		c.Events = func(ctx context.Context, since api.Since) (iter.Seq[api.Event], error) {
 			if since.Moment == "never" {
 				return nil, api.InvalidRequestError{Field: "since", Err: errors.New("no moment")}
@@ -83,25 +84,6 @@ func TestEventsAreStreamed(t *testing.T) {
 	}
 }
 
-func TestWhyReturnsExplanation(t *testing.T) {
-	url := startServer(t, func(c *Config) {
-		c.Why = func(q api.WhyRequest) (api.Why, error) {
-			if q.At != "" {
-				return api.Why{}, errors.New("no archive")
-			}
-			status := 404
-			return api.Why{Index: 7, Steps: []api.Step{{Step: q.Host, Detail: q.Path + " " + strings.Join(q.Cookies, "; ")}}, Status: &status}, nil
-		}
-	})
-	const want = `{"index":7,"steps":[{"step":"shop.example","detail":"/a?b=c d=e; f=g"}],"worker":"","status":404}` + "\n"
-	if code, body := requestWithToken(t, "GET", url+"/api/v1/why?host=shop.example&path=/a%3fb%3dc&cookie=d=e&cookie=f=g", ""); code != 200 || body != want {
-		t.Errorf("%d %q, want %q", code, body, want)
-	}
-	if code, body := requestWithToken(t, "GET", url+"/api/v1/why?at=5", ""); code != 503 || !strings.Contains(body, "no archive") {
-		t.Errorf("%d %q", code, body)
-	}
-}
-
 // A WhyRequest survives encoding to query parameters and parsing.
 func TestWhyRequestRoundTrips(t *testing.T) {
 	full := api.WhyRequest{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
@@ -121,5 +103,5 @@ func TestWhyRequestRoundTrips(t *testing.T) {
 
 func TestHeadersDoNotWaitForTheFirstEvent(t *testing.T) {
 	w := httptest.NewRecorder()
-	writeEvents(t.Context(), w, func(func(api.Event) bool) { wantEqual(t, "flushed", w.Flushed, true) })
+	writeEvents(t.Context(), w, func(func(api.Event) bool) { apitest.WantEqual(t, "flushed", w.Flushed, true) })
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestOtherLocalUsersCanOnlyView(t *testing.T) {
-	s := startFullServer(t, func(*Config) {})
+	s := startFullServer(t, func(*testConfig) {})
 	ofOtherUser := context.WithValue(t.Context(), isUnprivilegedKey{}, func() bool { return true })
 	for pattern, want := range expectedRoles {
 		if want.role != api.RoleDrain && want.role != api.RoleAdmin {
@@ -47,7 +47,7 @@ func TestRemoteRoleAppliesOnlyToOtherHosts(t *testing.T) {
 		{true, "127.0.0.1:1", "/api/v1/backup", http.StatusOK},
 		{false, "192.0.2.1:1", "/api/v1/backup", http.StatusOK},
 	} {
-		s := startFullServer(t, func(cfg *Config) {
+		s := startFullServer(t, func(cfg *testConfig) {
 			cfg.RemoteClientsOnlyView, cfg.Allowed = c.onlyView, append(cfg.Allowed, netip.MustParsePrefix("192.0.2.0/24"))
 		})
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost"+c.target, nil)

@@ -10,8 +10,7 @@ import (
 // If the admin port is mistakenly registered as a worker, its response to a replica's health check
 // identifies it as an admin port. The health check needs no token.
 func TestCheckByReplica(t *testing.T) {
-	url := startServer(t, func(c *Config) {
-		c.Name, c.Cluster = "lb1", func() string { return "one" }
+	url := startServer(t, func(c *testConfig) {
 		c.Tokens = []Token{}
 	})
 	for _, c := range []struct {
@@ -43,10 +42,9 @@ func TestCheckByReplica(t *testing.T) {
 }
 
 func TestRootRedirectsWithoutConsole(t *testing.T) {
-	f := newFakeCluster(t)
 	for url, want := range map[string]string{
-		f.startManager(t, nil): ManagerPath,
-		startServer(t, nil):    "/api/v1/status",
+		startServer(t, withManager): ManagerPath,
+		startServer(t, nil):         "/api/v1/status",
 	} {
 		base, _ := http.NewRequest("GET", url, nil)
 		base.URL.Path = "/"

@@ -12,7 +12,7 @@ import (
 )
 
 // NewMetricsListener returns a Server for l that serves GET /metrics without authentication, and
-// nothing of the admin API. Of c, it uses only Name, Cluster, Metrics and Log.
+// nothing of the admin API. Of c, it uses only Control, Metrics and Log.
 func NewMetricsListener(l net.Listener, c Config) *Server {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	s := &Server{cfg: c, listener: persistentListener{l}}

@@ -18,7 +18,7 @@ func TestPanicIsCountedAndAffectsOnlyOneRequest(t *testing.T) {
 		}
 		return sum
 	}
-	url := startServer(t, func(c *Config) { c.Status = func() api.Status { panic(panictest.Provoked) } })
+	url := startServer(t, func(c *testConfig) { c.Status = func() api.Status { panic(panictest.Provoked) } })
 	before := counted()
 	if response, err := http.Get(url + "/api/v1/status"); err == nil {
 		response.Body.Close()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 const longMutexProfile = "/api/v1/profiles/mutex?seconds=300"
@@ -23,11 +24,11 @@ func TestEachProfileHasItsKindOfSamples(t *testing.T) {
 	for target, want := range map[string]string{
 		"cpu?seconds=1": "cpu", "mutex?seconds=1": "delay", "heap": "inuse_space", "goroutine": "goroutine",
 	} {
-		p, err := profile.Parse(a.call("GET /api/v1/profiles/"+target, "").wantStatus(200).Body)
+		p, err := profile.Parse(a.Call("GET /api/v1/profiles/"+target, "").WantStatus(200).Body)
 		if err != nil {
 			t.Fatalf("%s: %v", target, err)
 		}
-		wantEqual(t, "the samples of "+target, p.SampleType[len(p.SampleType)-1].Type, want)
+		apitest.WantEqual(t, "the samples of "+target, p.SampleType[len(p.SampleType)-1].Type, want)
 		if period := time.Duration(p.DurationNanos); strings.Contains(target, "seconds") && period < 900*time.Millisecond {
 			t.Errorf("%s covers %s", target, period)
 		}
@@ -37,10 +38,10 @@ func TestEachProfileHasItsKindOfSamples(t *testing.T) {
 func TestProfileDurationIsLimited(t *testing.T) {
 	a := newTestAPI(t, nil)
 	for _, seconds := range []string{"0", "-1", "301", "1m"} {
-		a.call("GET /api/v1/profiles/cpu?seconds="+seconds, "").wantError(400, "seconds")
+		a.Call("GET /api/v1/profiles/cpu?seconds="+seconds, "").WantError(400, "seconds")
 	}
 	_, most := endpoint.Fields(reflect.TypeFor[api.ProfileRequest]())[0].Range()
-	wantEqual(t, "the limit in the tag", most, api.MaxProfileSeconds)
+	apitest.WantEqual(t, "the limit in the tag", most, api.MaxProfileSeconds)
 }
 
 // waitForMutexSampling waits until a mutex profile has started or ended.
@@ -84,8 +85,8 @@ func TestProfileExcludesASecondOneUntilItsClientLeaves(t *testing.T) {
 	defer leave()
 	startLongProfile(ctx, t, s)
 	code, body := requestWithToken(t, "GET", "http://"+s.Addr().String()+longMutexProfile, "admin")
-	wantEqual(t, "the status of the second profile", code, http.StatusConflict)
-	wantContains(t, body, `"code":"profile_running"`)
+	apitest.WantEqual(t, "the status of the second profile", code, http.StatusConflict)
+	apitest.WantContains(t, body, `"code":"profile_running"`)
 	leave()
 	waitForMutexSampling(t, false)
 }
@@ -97,7 +98,7 @@ func TestProfileEndsWhenItsTokenIsRevoked(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitForMutexSampling(t, false)
-	wantContains(t, <-result, `"code":"unauthorized"`)
+	apitest.WantContains(t, <-result, `"code":"unauthorized"`)
 }
 
 func TestProfileDoesNotDelayShutdown(t *testing.T) {
@@ -108,5 +109,5 @@ func TestProfileDoesNotDelayShutdown(t *testing.T) {
 	if err := s.http.Shutdown(ctx); err != nil {
 		t.Fatalf("the shutdown waited for the profile: %v", err)
 	}
-	wantContains(t, <-result, "the replica is shutting down")
+	apitest.WantContains(t, <-result, "the replica is shutting down")
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 func TestOnlyFetchesOfOtherSitesAreCrossSite(t *testing.T) {
@@ -30,7 +30,7 @@ func TestOnlyFetchesOfOtherSitesAreCrossSite(t *testing.T) {
 		{"", "", false},
 	} {
 		r := &http.Request{Header: http.Header{"Sec-Fetch-Site": {c.site}, "Sec-Fetch-Mode": {c.mode}}}
-		wantEqual(t, c.site+" "+c.mode, isCrossSiteFetch(r), c.want)
+		apitest.WantEqual(t, c.site+" "+c.mode, isCrossSiteFetch(r), c.want)
 	}
 }
 
@@ -48,37 +48,33 @@ func TestOwnHostIsAnAddressOrTheConfiguredName(t *testing.T) {
 		{"lb1.example:7302", "lb2.example:7302", false},
 	} {
 		s := &Server{cfg: Config{Address: c.address}}
-		wantEqual(t, c.host+" on "+c.address, s.isOwnHost(c.host), c.want)
+		apitest.WantEqual(t, c.host+" on "+c.address, s.isOwnHost(c.host), c.want)
 	}
 }
 
 func TestRepeatedTokenHasItsHighestRoleInTheFile(t *testing.T) {
 	hash := tokenOf("secret", "").Hash
-	a := newTestAPI(t, func(c *Config) {
+	a := newTestAPI(t, func(c *testConfig) {
 		c.Tokens = []Token{{Name: "a", Role: "view", Hash: hash}, {Name: "b", Role: "drain", Hash: hash},
 			{Name: "c", Role: "drain", Hash: hash}, {Name: "d", Role: "view", Hash: hash}, tokenOf("other", "admin")}
-		c.ReplicatedTokens = func() []*fsm.Token {
-			t.Error("the replicated tokens were searched, although the file has the token")
-			return nil
-		}
 	})
-	wantEqual(t, "the entry", a.lookupToken("secret").Name, "b")
+	apitest.WantEqual(t, "the entry", a.lookupToken("secret").Name, "b")
 }
 
 func TestEmptyTokenCountsOnlyIfItIsListedAndSent(t *testing.T) {
 	const emptyPassword = "Basic Og==" // ":"
 	unlisted := newTestAPI(t, withTokens)
-	wantContains(t, unlisted.call("GET /api/v1/status", "", "Authorization", emptyPassword).wantError(401, "").Detail, "no token")
+	apitest.WantContains(t, unlisted.Call("GET /api/v1/status", "", "Authorization", emptyPassword).WantError(401, "").Detail, "no token")
 
-	listed := newTestAPI(t, func(c *Config) { c.Tokens = []Token{tokenOf("", "view")} })
-	listed.call("GET /api/v1/status", "").wantStatus(401)
-	listed.call("GET /api/v1/status", "", "Authorization", emptyPassword).wantStatus(200)
+	listed := newTestAPI(t, func(c *testConfig) { c.Tokens = []Token{tokenOf("", "view")} })
+	listed.Call("GET /api/v1/status", "").WantStatus(401)
+	listed.Call("GET /api/v1/status", "", "Authorization", emptyPassword).WantStatus(200)
 }
 
 func TestConsolePromptsForAPasswordOnlyWithTokens(t *testing.T) {
-	withConsole := func(c *Config) { c.Console = map[string]http.Handler{"GET /{$}": http.NotFoundHandler()} }
-	r := newTestAPI(t, withConsole).call("GET /", "", "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "cors").wantStatus(403)
-	wantEqual(t, "the challenge", r.Header().Get("WWW-Authenticate"), "")
+	withConsole := func(c *testConfig) { c.Console = map[string]http.Handler{"GET /{$}": http.NotFoundHandler()} }
+	r := newTestAPI(t, withConsole).Call("GET /", "", "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "cors").WantStatus(403)
+	apitest.WantEqual(t, "the challenge", r.Header().Get("WWW-Authenticate"), "")
 }
 
 func TestHealthCheckWithAnUnknownTokenIsNotCanceled(t *testing.T) {
@@ -90,23 +86,23 @@ func TestHealthCheckWithAnUnknownTokenIsNotCanceled(t *testing.T) {
 		}
 		return nil
 	}
-	a.callAs("unknown", "GET /health/joined", "").wantStatus(200)
+	a.CallAs("unknown", "GET /health/joined", "").WantStatus(200)
 }
 
 func TestRejectionsAreLoggedAtALimitedRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		a := newTestAPI(t, func(c *Config) {
+		a := newTestAPI(t, func(c *testConfig) {
 			withTokens(c)
 			logTo(&log)(c)
 		})
 		for range 15 {
-			a.call("GET /api/v1/status", "").wantStatus(401)
+			a.Call("GET /api/v1/status", "").WantStatus(401)
 		}
-		wantEqual(t, "logged rejections", strings.Count(log.String(), "admin request rejected"), 10)
+		apitest.WantEqual(t, "logged rejections", strings.Count(log.String(), "admin request rejected"), 10)
 		time.Sleep(time.Second)
-		a.call("GET /api/v1/status", "").wantStatus(401)
-		wantContains(t, log.String(), "omitted=5")
+		a.Call("GET /api/v1/status", "").WantStatus(401)
+		apitest.WantContains(t, log.String(), "omitted=5")
 	})
 }
 
@@ -114,7 +110,7 @@ func TestConsoleUserNameMustFitTheLog(t *testing.T) {
 	longest := strings.Repeat("x", 100)
 	for header, want := range map[string]string{longest: longest, longest + "x": "", "%20ops%20": "ops", "%zz": "", "%ff": "", "a%09b": ""} {
 		r := &http.Request{Header: http.Header{consoleHeader: {header}}}
-		wantEqual(t, header, consoleUserName(r), want)
+		apitest.WantEqual(t, header, consoleUserName(r), want)
 	}
 }
 
@@ -139,12 +135,12 @@ func TestQueryErrorSaysWhatIsAccepted(t *testing.T) {
 
 func TestViewRoleLearnsThatItsDryRunIsMalformed(t *testing.T) {
 	a := newTestAPI(t, withTokens)
-	a.callAs("view", "POST /api/v1/workers/app-1/drain?dry_run=yes", "").wantRejected(400, "dry_run")
+	a.CallAs("view", "POST /api/v1/workers/app-1/drain?dry_run=yes", "").WantRejected(400, "dry_run")
 }
 
 func TestURLHasAQueryOnlyIfNeeded(t *testing.T) {
-	wantEqual(t, "a plain name", api.URLFor("/workers/{route}", "a b", nil), "/workers/a%20b")
-	wantEqual(t, "a dot segment", api.URLFor("/workers/{route}", "..", nil), "/workers/-?route=..")
+	apitest.WantEqual(t, "a plain name", api.URLFor("/workers/{route}", "a b", nil), "/workers/a%20b")
+	apitest.WantEqual(t, "a dot segment", api.URLFor("/workers/{route}", "..", nil), "/workers/-?route=..")
 }
 
 func TestBodyErrorNamesTheExpectedType(t *testing.T) {
@@ -163,16 +159,16 @@ func TestBodyErrorNamesTheExpectedType(t *testing.T) {
 func TestBodyCanBeAsLargeAsItsLimit(t *testing.T) {
 	a := newTestAPI(t, nil)
 	largest := strings.Repeat(" ", endpoint.DefaultMaxBody)
-	a.call("POST /api/v1/workers/app-1/hold", largest).wantStatus(200)
-	a.call("POST /api/v1/workers/app-1/hold", largest+" ").wantRejected(400, "")
-	a.call("GET /api/v1/status", "ignored").wantStatus(200)
+	a.Call("POST /api/v1/workers/app-1/hold", largest).WantStatus(200)
+	a.Call("POST /api/v1/workers/app-1/hold", largest+" ").WantRejected(400, "")
+	a.Call("GET /api/v1/status", "ignored").WantStatus(200)
 }
 
 func TestBodyLimitIsGivenInItsLargestUnit(t *testing.T) {
 	for limit, want := range map[int64]string{64 << 10: "64 KiB", 1536 << 10: "1536 KiB", 4 << 20: "4 MiB"} {
 		w := httptest.NewRecorder()
-		writeError(w, &http.MaxBytesError{Limit: limit})
-		wantContains(t, w.Body.String(), "limit of "+want)
+		WriteError(w, &http.MaxBytesError{Limit: limit})
+		apitest.WantContains(t, w.Body.String(), "limit of "+want)
 	}
 }
 
@@ -181,7 +177,7 @@ func TestHeaderOfAWhyRequestIsOneLineOtherThanHost(t *testing.T) {
 		"X-Key: a b": "", "X-Key:": "", "X-Key": "header", ": a": "header", "X Key: a": "header", "X-Key: a\nb": "header", "host: a": "header",
 	} {
 		_, err := api.ReadQuestion(url.Values{"header": {line}})
-		wantEqual(t, line, invalidFieldOf(t, err), invalid)
+		apitest.WantEqual(t, line, apitest.InvalidFieldOf(t, err), invalid)
 	}
 }
 
@@ -195,9 +191,9 @@ func TestURLOfAWhyRequestSuppliesTheDefaultScheme(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantEqual(t, c.url, got, api.WhyRequest{Host: "shop.example", Path: "/a", Scheme: c.want})
+		apitest.WantEqual(t, c.url, got, api.WhyRequest{Host: "shop.example", Path: "/a", Scheme: c.want})
 	}
-	wantEqual(t, "the query without options", (&api.WhyRequest{Path: "/"}).Values().Encode(), "host=&path=%2F")
+	apitest.WantEqual(t, "the query without options", (&api.WhyRequest{Path: "/"}).Values().Encode(), "host=&path=%2F")
 }
 
 // Without these limits, a client that stops sending would keep its connection forever.

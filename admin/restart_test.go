@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 func TestResultOfARestartOutlastsTheAdminPort(t *testing.T) {
 	waiting := make(chan func(api.Restart), 1)
-	s := openServer(t, func(c *Config) {
+	s := openServer(t, func(c *testConfig) {
 		c.Restart = func() (api.Restart, error) { return api.Restart{State: api.RestartRunning}, nil }
 		c.AfterRestart = func(f func(api.Restart)) { waiting <- f }
 	})
@@ -19,7 +20,7 @@ func TestResultOfARestartOutlastsTheAdminPort(t *testing.T) {
 	stopped := make(chan error, 1)
 	go func() { stopped <- s.Run(ctx) }()
 	url := "http://" + s.Addr().String() + api.RestartReplica.Path
-	if a := do(t, http.MethodPost, url, "X-Quorate-Request", "1"); !strings.Contains(a.body, api.RestartRunning) || len(waiting) > 0 {
+	if a := apitest.Do(t, http.MethodPost, url, "X-Quorate-Request", "1"); !strings.Contains(a.Body, api.RestartRunning) || len(waiting) > 0 {
 		t.Fatalf("without the header: %+v", a)
 	}
 
@@ -29,7 +30,7 @@ func TestResultOfARestartOutlastsTheAdminPort(t *testing.T) {
 		<-stopped
 		respond(api.Restart{State: api.RestartDone})
 	}()
-	if a := do(t, http.MethodPost, url, "X-Quorate-Request", "1", "X-Quorate-Wait", "true"); a.code != http.StatusOK || !strings.Contains(a.body, api.RestartDone) {
+	if a := apitest.Do(t, http.MethodPost, url, "X-Quorate-Request", "1", "X-Quorate-Wait", "true"); a.Code != http.StatusOK || !strings.Contains(a.Body, api.RestartDone) {
 		t.Errorf("with the header: %+v", a)
 	}
 }

@@ -33,14 +33,14 @@ func (s *Server) newRouter(table []route) http.Handler {
 		allowed := allowedMethods(mux, r)
 		if len(allowed) == 0 {
 			if slices.Contains(methods, r.Method) {
-				writeError(w, endpoint.Errorf(endpoint.UnknownEndpoint, "no endpoint has the path %s", r.URL.Path))
+				WriteError(w, endpoint.Errorf(endpoint.UnknownEndpoint, "no endpoint has the path %s", r.URL.Path))
 				return
 			}
 			allowed = methods // possibly MCMP from a worker whose proxyList has the wrong port
 		}
 		list := strings.Join(allowed, ", ")
 		w.Header().Set("Allow", list)
-		writeError(w, endpoint.Errorf(endpoint.MethodNotAllowed, "%s is not allowed for %s; allowed methods: %s", r.Method, r.URL.Path, list))
+		WriteError(w, endpoint.Errorf(endpoint.MethodNotAllowed, "%s is not allowed for %s; allowed methods: %s", r.Method, r.URL.Path, list))
 	})
 	return mux
 }
@@ -61,10 +61,11 @@ func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	user, err := rt.check(w, r)
 	if err != nil {
-		writeError(w, err)
+		WriteError(w, err)
 		return
 	}
-	r = r.WithContext(context.WithValue(r.Context(), callerKey{}, user))
+	ctx := context.WithValue(r.Context(), callerKey{}, user)
+	r = r.WithContext(context.WithValue(ctx, authorizerKey{}, rt.authorize))
 	r.Body = http.MaxBytesReader(w, r.Body, rt.maxBody())
 	rt.handler(w, r)
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/profiling"
@@ -33,7 +34,7 @@ func (s *Server) apiRoutes() []route {
 		serve(s, api.CheckReady, s.checkReady),
 		serve(s, api.CheckJoined, s.checkJoined),
 
-		serve(s, api.GetStatus, currentOrHistorical(s.cfg.Status, s.cfg.StatusAt)),
+		serve(s, api.GetStatus, s.getStatus),
 		serve(s, api.GetTraffic, s.getTraffic),
 		serve(s, api.RunDoctor, s.runDoctor),
 		serve(s, api.GetBundle, s.getBundle),
@@ -49,62 +50,62 @@ func (s *Server) apiRoutes() []route {
 		serve(s, api.GetHistory, s.getHistory),
 		serve(s, api.GetChanges, s.getChanges),
 
-		serve(s, api.ListWorkers, currentOrHistorical(s.cfg.Workers, s.cfg.WorkersAt)),
-		serve(s, api.AddWorker, s.addWorker),
-		serve(s, api.RemoveWorker, s.removeWorker),
-		serve(s, api.DrainWorker, s.changeWorker(fsm.OpDrain)),
-		serve(s, api.HoldWorker, s.changeWorker(fsm.OpHold)),
-		serve(s, api.ReleaseWorker, s.changeWorker(fsm.OpRelease)),
-		serve(s, api.GetWorkerDrain, s.getWorkerDrain),
-		serve(s, api.SetWorkerWeight, s.setWorkerWeight),
+		serve(s, api.ListWorkers, s.listWorkers),
+		decide(s, api.AddWorker, (*control.Call).AddWorker),
+		decide(s, api.RemoveWorker, (*control.Call).RemoveWorker),
+		decide(s, api.DrainWorker, control.ChangeWorker(fsm.OpDrain)),
+		decide(s, api.HoldWorker, control.ChangeWorker(fsm.OpHold)),
+		decide(s, api.ReleaseWorker, control.ChangeWorker(fsm.OpRelease)),
+		decide(s, api.GetWorkerDrain, (*control.Call).GetWorkerDrain),
+		decide(s, api.SetWorkerWeight, (*control.Call).SetWorkerWeight),
 
-		serve(s, api.DrainApplication, s.changeApplication(fsm.OpDrain)),
-		serve(s, api.HoldApplication, s.changeApplication(fsm.OpHold)),
-		serve(s, api.ReleaseApplication, s.changeApplication(fsm.OpRelease)),
-		serve(s, api.GetApplicationDrain, s.getApplicationDrain),
-		serve(s, api.ResolveSelector, resolveSelector),
-		serve(s, api.ForgetOutage, s.forgetOutage),
+		decide(s, api.DrainApplication, control.ChangeApplication(fsm.OpDrain)),
+		decide(s, api.HoldApplication, control.ChangeApplication(fsm.OpHold)),
+		decide(s, api.ReleaseApplication, control.ChangeApplication(fsm.OpRelease)),
+		decide(s, api.GetApplicationDrain, (*control.Call).GetApplicationDrain),
+		decide(s, api.ResolveSelector, (*control.Call).ResolveSelector),
+		decide(s, api.ForgetOutage, (*control.Call).ForgetOutage),
 
 		serve(s, api.GetSettings, s.getSettings),
-		serve(s, api.ChangeSettings, s.changeSettings),
+		serve(s, api.ChangeSettings, changeSettings),
 		serve(s, api.GetBackup, s.getBackup),
-		serve(s, api.RestoreBackup, s.restoreBackup),
+		serve(s, api.RestoreBackup, restoreBackup),
 
-		serve(s, api.ListCertificates, s.listCertificates),
-		serve(s, api.RenewCertificate, s.renewCertificate),
-		serve(s, api.RotateAccountKey, s.rotateAccountKey),
+		decide(s, api.ListCertificates, (*control.Call).ListCertificates),
+		decide(s, api.RenewCertificate, (*control.Call).RenewCertificate),
+		decide(s, api.RotateAccountKey, (*control.Call).RotateAccountKey),
 
-		serve(s, api.InitCluster, s.initCluster),
-		serve(s, api.RemoveReplica, s.removeReplica),
-		serve(s, api.TransferLeadership, s.transferLeadership),
-		serve(s, api.ListFloatingIPs, s.listFloatingIPs),
-		serve(s, api.MoveFloatingIP, s.moveFloatingIP),
+		decide(s, api.InitCluster, (*control.Call).InitCluster),
+		decide(s, api.RemoveReplica, (*control.Call).RemoveReplica),
+		decide(s, api.TransferLeadership, (*control.Call).TransferLeadership),
+		decide(s, api.ListFloatingIPs, (*control.Call).ListFloatingIPs),
+		decide(s, api.MoveFloatingIP, (*control.Call).MoveFloatingIP),
 		serve(s, api.ReloadConfiguration, s.reloadConfiguration),
 		serve(s, api.ReopenLogs, s.reopenLogs),
 		serve(s, api.RestartReplica, s.restartReplica),
 		serve(s, api.GetRestart, s.getRestart),
 
-		serve(s, api.ListRollouts, s.listRollouts),
-		serve(s, api.StartRollout, s.startRollout),
-		serve(s, api.PauseRollout, s.changeRollout(fsm.RolloutPause)),
-		serve(s, api.ResumeRollout, s.changeRollout(fsm.RolloutResume)),
-		serve(s, api.PromoteRollout, s.changeRollout(fsm.RolloutPromote)),
-		serve(s, api.RollBackRollout, s.changeRollout(fsm.RolloutRollBack)),
-		serve(s, api.FinishRollout, s.changeRollout(fsm.RolloutFinish)),
-		serve(s, api.SetLiveVersion, s.setLiveVersion),
+		decide(s, api.ListRollouts, (*control.Call).ListRollouts),
+		decide(s, api.StartRollout, (*control.Call).StartRollout),
+		decide(s, api.PauseRollout, control.ChangeRollout(fsm.RolloutPause)),
+		decide(s, api.ResumeRollout, control.ChangeRollout(fsm.RolloutResume)),
+		decide(s, api.PromoteRollout, control.ChangeRollout(fsm.RolloutPromote)),
+		decide(s, api.RollBackRollout, control.ChangeRollout(fsm.RolloutRollBack)),
+		decide(s, api.FinishRollout, control.ChangeRollout(fsm.RolloutFinish)),
+		decide(s, api.SetLiveVersion, (*control.Call).SetLiveVersion),
 
-		serve(s, api.ListRolls, s.listRolls),
-		serve(s, api.StartRoll, s.startRoll),
-		serve(s, api.UpdateRoll, changeRoll[*api.RollUpdateRequest]),
-		serve(s, api.EndRoll, changeRoll[*api.RollEndRequest]),
+		decide(s, api.ListRolls, (*control.Call).ListRolls),
+		decide(s, api.StartRoll, (*control.Call).StartRoll),
+		decide(s, api.UpdateRoll, control.ChangeRoll[*api.RollUpdateRequest]),
+		decide(s, api.EndRoll, control.ChangeRoll[*api.RollEndRequest]),
 
-		serve(s, api.GetWorkerReadiness, s.getWorkerReadiness),
+		decide(s, api.GetWorkerReadiness, (*control.Call).GetWorkerReadiness),
 		serve(s, api.SearchRequests, s.searchRequests),
 		serve(s, api.GetRequest, s.getRequest),
 		serve(s, api.GetSettingsHistory, s.getSettingsHistory),
 		serve(s, api.ListHosts, s.listHosts),
-		serve(s, api.ForgetHosts, s.forgetHosts),
-		serve(s, api.FinalizeUpgrade, s.finalizeUpgrade),
+		decide(s, api.ForgetHosts, (*control.Call).ForgetHosts),
+		decide(s, api.FinalizeUpgrade, (*control.Call).FinalizeUpgrade),
 
 		serve(s, api.ListTokens, s.listTokens),
 		serve(s, api.AddToken, s.addToken),
@@ -121,12 +122,9 @@ func (s *Server) pageRoutes() (table []route) {
 	home := api.GetStatus.Path
 	if s.cfg.Manager != nil {
 		home = ManagerPath
-		m := newManager(s, *s.cfg.Manager)
-		for _, path := range managerPaths { // a command in the query requires a higher role: see roleFor
-			table = append(table,
-				route{pattern: "GET " + path, role: api.RoleView, authorize: m.authorize, handler: m.at(path).ServeHTTP},
-				route{pattern: "GET " + path + "/{$}", role: api.RoleView, authorize: m.authorize, handler: m.at(path + "/").ServeHTTP})
-		}
+	}
+	for pattern, page := range s.cfg.Manager {
+		table = append(table, route{pattern: pattern, role: api.RoleView, authorize: s.authorizeLink, handler: page.ServeHTTP})
 	}
 	if s.cfg.Console == nil {
 		table = append(table, route{pattern: "GET /{$}", role: api.RoleNone, handler: http.RedirectHandler(home, http.StatusFound).ServeHTTP})
@@ -136,3 +134,6 @@ func (s *Server) pageRoutes() (table []route) {
 	}
 	return table
 }
+
+// ManagerPath is the URL path of the manager page.
+const ManagerPath = "/mod_cluster-manager"

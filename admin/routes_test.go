@@ -18,98 +18,81 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
-	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/apitest"
 	"github.com/quorate/quorate/test/testenv"
 )
 
 // fullServer has every route, and counts the changes that reach its backend.
 type fullServer struct {
 	*Server
-	cluster *fakeCluster
+	Cluster *apitest.Cluster
 	url     string
 	changes atomic.Int64
 }
 
-func startFullServer(t *testing.T, change func(*Config)) *fullServer {
+// withManager adds empty pages at the paths of the manager page.
+func withManager(c *testConfig) {
+	c.Manager = map[string]http.Handler{}
+	for _, path := range []string{ManagerPath, ManagerPath + "/{$}", "/mod_cluster_manager", "/mod_cluster_manager/{$}"} {
+		c.Manager["GET "+path] = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	}
+}
+
+func startFullServer(t *testing.T, change func(*testConfig)) *fullServer {
 	t.Helper()
-	s := &fullServer{cluster: newFakeCluster(t)}
-	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpOutage, Context: "/gone", Aliases: []string{"localhost"}, Config: &fsm.NodeConfig{}, Load: int(fsm.Enabled)})
-	s.cluster.mustApply(t, fsm.RememberHosts("old.example"))
-	settings := fsm.DefaultSettings()
-	settings.ACME = fsm.ACMESettings{Hosts: []string{"shop.example"}, AcceptTerms: true}
-	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSettings, Settings: &settings})
-	s.cluster.mustApply(t, fsm.ACMERecord{AccountURL: "https://ca.example/account/1"}.WriteCommand(""))
-	setup := s.cluster.openAPI(t, nil)
-	setup.call("POST /api/v1/tokens", `{"name": "bob", "role": "view"}`).wantStatus(200)
-	setup.call("POST /api/v1/rollouts/start", startToBlue).wantStatus(200)
-	s.Server = runServer(t, func(c *Config) {
-		s.cluster.wireOperations(c)
-		c.Manager = s.cluster.managerConfig()
+	f := apitest.NewClusterAt(t, fsm.MinSchema) // so that an upgrade can be finalized
+	s := &fullServer{Cluster: f}
+	f.AddOutage(t, "/gone", "localhost")
+	f.MustApply(t, fsm.RememberHosts("old.example"))
+	f.EditSettings(t, func(s *fsm.Settings) { s.ACME = fsm.ACMESettings{Hosts: []string{"shop.example"}, AcceptTerms: true} })
+	f.MustApply(t, fsm.ACMERecord{AccountURL: "https://ca.example/account/1"}.WriteCommand(""))
+	setup := openTestAPI(t, f, nil)
+	setup.Call("POST /api/v1/tokens", `{"name": "bob", "role": "view"}`).WantStatus(200)
+	setup.Call("POST /api/v1/rollouts/start", `{"context": "localhost/shop", "to": "blue"}`).WantStatus(200)
+	f.CurrentStatus.FloatingIPs = []api.FloatingIP{{Address: "2001:db8::a", Replicas: []api.FloatingIPReplica{{Name: "lb2", Eligible: true}}}}
+	count := func() { s.changes.Add(1) }
+	f.OnMembers = count
+	apply := f.Apply
+	f.Apply = func(commands ...fsm.Command) ([]fsm.Result, error) { // accepts every command
+		count()
+		_, err := apply(commands...)
+		return make([]fsm.Result, len(commands)), err
+	}
+	s.Server = runServer(t, withCluster(f, func(c *testConfig) {
+		withManager(c)
 		c.Console = map[string]http.Handler{"GET /{$}": http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
-		c.Why = func(api.WhyRequest) (api.Why, error) { return api.Why{}, nil }
-		c.History = func(api.HistoryQuery) (api.History, error) { return api.History{}, nil }
-		c.Changes = func(string, string, bool, fsm.Disclosure) (api.Changes, error) { return api.Changes{}, nil }
-		c.Settings = func(string, fsm.Disclosure) (api.SharedKeys, error) { return api.SharedKeys{}, nil }
 		c.Events = func(context.Context, api.Since) (iter.Seq[api.Event], error) {
 			return func(func(api.Event) bool) {}, nil
 		}
-		c.Status = floatingIPStatus
-		c.Finalize = func(_ context.Context, _, _ string, q api.FinalizeRequest) (api.Finalized, error) {
-			if !q.DryRun {
-				s.changes.Add(1)
-			}
-			return api.Finalized{}, nil
-		}
-		c.Request = func(context.Context, string) (api.RequestReport, error) {
-			return api.RequestReport{Request: &requestlog.Request{}}, nil
-		}
 		c.Doctor = func(context.Context) []api.Finding { return nil }
 		c.Bundle = func(context.Context, io.Writer) error { return nil }
-		c.Form = func(context.Context) (string, error) { s.changes.Add(1); return "", nil }
-		c.Reload = func(context.Context) (api.ReloadResult, error) { s.changes.Add(1); return api.ReloadResult{}, nil }
-		c.Restart = func() (api.Restart, error) { s.changes.Add(1); return api.Restart{State: api.RestartRunning}, nil }
+		c.Reload = func(context.Context) (api.ReloadResult, error) { count(); return api.ReloadResult{}, nil }
+		c.Restart = func() (api.Restart, error) { count(); return api.Restart{State: api.RestartRunning}, nil }
 		c.LastRestart = func() api.Restart { return api.Restart{State: api.RestartNone} }
-		c.ReopenLogs = func(context.Context) error { s.changes.Add(1); return nil }
-		c.Members.Remove = func(_ context.Context, name string) (api.Removed, error) {
-			s.changes.Add(1)
-			return api.Removed{Name: name}, nil
-		}
-		c.Members.Transfer = func(context.Context, string) (api.TransferResult, error) {
-			s.changes.Add(1)
-			return api.TransferResult{}, nil
-		}
-		o := &c.Operate
-		o.Read = func(context.Context) (*fsm.State, time.Duration, error) { return s.cluster.state(), 0, nil }
-		o.Propose = func(context.Context, fsm.Command) (fsm.Result, uint64, error) {
-			s.changes.Add(1)
-			return fsm.Result{Code: fsm.OK}, 7, nil
-		}
-		o.Settle = func(_ []byte, now *fsm.Settings) (*fsm.Settings, []api.SettingChange, error) {
-			return now, []api.SettingChange{{Key: "shared.voters"}}, nil
-		}
-		o.Backup = func(context.Context) (func(io.Writer) error, time.Duration, error) {
-			return func(io.Writer) error { return nil }, 0, nil
-		}
-		o.Restore = func(_ context.Context, _ io.Reader, _, _ string, dry bool) (api.Restored, error) {
-			if !dry {
-				s.changes.Add(1)
-			}
-			return api.Restored{}, nil
-		}
-		o.Fixed.Add = func(context.Context, []byte, bool, string, string) (api.Added, error) {
-			s.changes.Add(1)
-			return api.Added{}, nil
-		}
+		c.ReopenLogs = func(context.Context) error { count(); return nil }
 		if change != nil {
 			change(c)
 		}
-	})
+	}))
 	_, port, _ := net.SplitHostPort(s.Addr().String())
 	s.url = "http://127.0.0.1:" + port
 	return s
 }
 
-// request returns the status code of a request, and whether the request changed anything.
+const exampleWorker = `{"name": "s1", "url": "http://127.0.0.1:1", "hosts": ["s.example"]}`
+
+// exampleBackup returns a backup that differs from the state of a fullServer.
+func exampleBackup() string {
+	settings := fsm.DefaultSettings()
+	settings.NoContextStatus = 410
+	state := fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpSchema, Version: fsm.MinSchema}, {Op: fsm.OpForm, ClusterID: "one", Settings: &settings}})
+	var backup strings.Builder
+	raftnode.Applied{State: state}.Write(&backup)
+	return backup.String()
+}
+
+// request returns the status code of a request, and whether the request changed anything. It undoes the change.
 func (s *fullServer) request(t *testing.T, method, target, body string, header ...string) (code int, changed bool) {
 	t.Helper()
 	r, err := http.NewRequest(method, s.url+target, strings.NewReader(body))
@@ -122,6 +105,7 @@ func (s *fullServer) request(t *testing.T, method, target, body string, header .
 		r.Header.Set(header[i], header[i+1])
 	}
 	r.Host = r.Header.Get("Host")
+	defer s.Cluster.Reset(s.Cluster.Current())
 	before := s.changes.Load()
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
@@ -140,6 +124,10 @@ func exampleRequest(pattern string) (method, target, body string) {
 	case "/api/v1/tokens":
 		if method == "POST" {
 			body = `{"name": "alice", "role": "view"}`
+		}
+	case "/api/v1/workers", "/api/v1/settings", "/api/v1/restore":
+		if method == "POST" {
+			body = map[string]string{"/api/v1/workers": exampleWorker, "/api/v1/settings": "shared: {voters: 3}", "/api/v1/restore": exampleBackup()}[target]
 		}
 	case "/api/v1/workers/app-1/weight":
 		body = `{"percent": 10}`
@@ -164,7 +152,7 @@ func exampleRequest(pattern string) (method, target, body string) {
 	case "/api/v1/rolls/start":
 		body = `{"context": "/api", "run": 1}`
 	case "/api/v1/rolls/update", "/api/v1/rolls/end":
-		body = `{` + rollKey + `}`
+		body = `{"context": "/shop", "run": 7}`
 	case "/api/v1/changes":
 		target += "?from=1"
 	case "/api/v1/profiles/cpu", "/api/v1/profiles/mutex":
@@ -252,7 +240,7 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"POST /api/v1/tokens/revoke":                   {"admin", ""},
 }
 
-func withTokens(c *Config) {
+func withTokens(c *testConfig) {
 	c.Tokens = []Token{tokenOf("view", "view"), tokenOf("drain", "drain"), tokenOf("admin", "admin")}
 }
 
@@ -314,7 +302,7 @@ func TestInvalidQueryChangesNothing(t *testing.T) {
 			}
 		}
 	}
-	_, got := sendChange(t, "DELETE", s.url+"/api/v1/workers/app-1?dry_run=True", "", "X-Quorate-Request", "1")
+	_, got := apitest.Send(t, "DELETE", s.url+"/api/v1/workers/app-1?dry_run=True", "", "X-Quorate-Request", "1")
 	if got["field"] != "dry_run" || got["detail"] != `query parameter dry_run is "True": must be true or false` {
 		t.Errorf("the response does not name the parameter and its value: %v", got)
 	}
@@ -353,9 +341,9 @@ func TestRequestsOfReleasedClients(t *testing.T) {
 		{"POST", "/api/v1/settings?dry_run=false", "shared: {voters: 3}\n"},
 		{"POST", "/api/v1/settings?dry_run=false&reason=", "shared: {voters: 3}\n"},
 		{"POST", "/api/v1/settings?dry_run=false&reason=a+b%3B", `{"shared":{"voters":"3"}}`},
-		{"POST", "/api/v1/restore?dry_run=false", "backup"},
-		{"POST", "/api/v1/workers?replace=false", `{}`},
-		{"POST", "/api/v1/workers?replace=true", `{}`},
+		{"POST", "/api/v1/restore?dry_run=false", exampleBackup()},
+		{"POST", "/api/v1/workers?replace=false", exampleWorker},
+		{"POST", "/api/v1/workers?replace=true", exampleWorker},
 		{"POST", "/api/v1/workers/app-1/drain", `{"context":"/shop","alias":"localhost","reason":"x"}`},
 		{"POST", "/api/v1/contexts/hold", `{"context":"/api","page":"Back soon"}`},
 		{"DELETE", "/api/v1/workers/app-1", `{"reason":""}`},
@@ -390,15 +378,15 @@ func TestWrongMethod(t *testing.T) {
 		if allow == "" {
 			want = http.StatusNotFound
 		}
-		if a := do(t, method, s.url+target); a.code != want || a.header.Get("Allow") != allow {
-			t.Errorf("%s: %d, Allow %q; want %d, %q", request, a.code, a.header.Get("Allow"), want, allow)
+		if a := apitest.Do(t, method, s.url+target); a.Code != want || a.Header.Get("Allow") != allow {
+			t.Errorf("%s: %d, Allow %q; want %d, %q", request, a.Code, a.Header.Get("Allow"), want, allow)
 		}
 	}
 }
 
 // Without tokens, a page of another site must not reach an admin route through DNS rebinding.
 func TestAdminRoutesCheckTheHost(t *testing.T) {
-	s := startFullServer(t, func(c *Config) { c.Address = "0.0.0.0:0" })
+	s := startFullServer(t, func(c *testConfig) { c.Address = "0.0.0.0:0" })
 	for pattern, want := range expectedRoles {
 		if method, target, body := exampleRequest(pattern); want.role == "admin" {
 			if code, changed := s.request(t, method, target, body, "Host", "other-site.example"); code != 421 || changed {
@@ -406,19 +394,19 @@ func TestAdminRoutesCheckTheHost(t *testing.T) {
 			}
 		}
 	}
-	if a := get(t, s.url+"/api/v1/backup", "Host", "lb1.example", userHeader, "ops", "X-Quorate-Request", "1"); a.code != 200 {
-		t.Errorf("backup from the command line by host name: %d", a.code)
+	if a := apitest.Get(t, s.url+"/api/v1/backup", "Host", "lb1.example", userHeader, "ops", "X-Quorate-Request", "1"); a.Code != 200 {
+		t.Errorf("backup from the command line by host name: %d", a.Code)
 	}
-	if a := get(t, s.url+"/metrics", "Host", "lb1.example"); a.code != 200 {
-		t.Errorf("metrics by host name: %d", a.code)
+	if a := apitest.Get(t, s.url+"/metrics", "Host", "lb1.example"); a.Code != 200 {
+		t.Errorf("metrics by host name: %d", a.Code)
 	}
 }
 
 func TestBearerSchemeIsCaseInsensitive(t *testing.T) {
 	url := startFullServer(t, withTokens).url + "/api/v1/workers/app-1/hold"
 	for credentials, want := range map[string]int{"bearer drain": 200, "BEARER drain": 200, "Bearer   drain": 200, "bearer DRAIN": 401, "Bearerdrain": 401} {
-		if a := do(t, "POST", url, "Authorization", credentials); a.code != want { // a bearer token needs no X-Quorate-Request
-			t.Errorf("%q: %d, want %d", credentials, a.code, want)
+		if a := apitest.Do(t, "POST", url, "Authorization", credentials); a.Code != want { // a bearer token needs no X-Quorate-Request
+			t.Errorf("%q: %d, want %d", credentials, a.Code, want)
 		}
 	}
 }
@@ -439,7 +427,7 @@ func (s *fullServer) sendRaw(t *testing.T, requests string) *bufio.Reader {
 }
 
 func TestHeadOfEventStreamCompletes(t *testing.T) {
-	s := startFullServer(t, func(c *Config) {
+	s := startFullServer(t, func(c *testConfig) {
 		c.Events = func(ctx context.Context, _ api.Since) (iter.Seq[api.Event], error) {
 			return func(func(api.Event) bool) { <-ctx.Done() }, nil
 		}
@@ -479,7 +467,7 @@ func TestChunkedBodyIsLimited(t *testing.T) {
 func TestNamesThatAreNotPathSegments(t *testing.T) {
 	s := startFullServer(t, nil)
 	for i, name := range []string{".", "..", "/", "-", "a/b", "../app-1", "%2E", "a?b#c"} {
-		s.cluster.mustApply(t, fsm.Command{Op: fsm.OpConfig, Route: fsm.JVMRoute(name), Config: &fsm.NodeConfig{Type: "http", Host: "10.0.2.1", Port: 8000 + i}})
+		s.Cluster.MustApply(t, fsm.Command{Op: fsm.OpConfig, Route: fsm.JVMRoute(name), Config: &fsm.NodeConfig{Type: "http", Host: "10.0.2.1", Port: 8000 + i}})
 		for _, c := range []struct {
 			method, pattern, field string
 			query                  url.Values
@@ -490,7 +478,7 @@ func TestNamesThatAreNotPathSegments(t *testing.T) {
 			{"DELETE", "/api/v1/replicas/{replica}", "name", nil},
 		} {
 			target := api.URLFor(c.pattern, name, c.query)
-			if code, got := sendChange(t, c.method, s.url+target, "", "X-Quorate-Request", "1"); code != 200 || got[c.field] != name {
+			if code, got := apitest.Send(t, c.method, s.url+target, "", "X-Quorate-Request", "1"); code != 200 || got[c.field] != name {
 				t.Errorf("%s %s: %d %v, want %q", c.method, target, code, got, name)
 			}
 		}
@@ -516,7 +504,7 @@ func FuzzDecodeJSON(f *testing.F) {
 }
 
 func TestApplicationThatFetchesURLsGetsNoBackup(t *testing.T) {
-	s := startFullServer(t, func(*Config) {})
+	s := startFullServer(t, func(*testConfig) {})
 	for sender, c := range map[string]struct {
 		header []string
 		code   int
@@ -530,8 +518,8 @@ func TestApplicationThatFetchesURLsGetsNoBackup(t *testing.T) {
 		"the console":               {[]string{"Sec-Fetch-Site", "same-origin"}, 200},
 		"the console of plain HTTP": {[]string{"Referer", s.url + "/settings"}, 200},
 	} {
-		if a := get(t, s.url+"/api/v1/backup", c.header...); a.code != c.code {
-			t.Errorf("%s: status %d, want %d", sender, a.code, c.code)
+		if a := apitest.Get(t, s.url+"/api/v1/backup", c.header...); a.Code != c.code {
+			t.Errorf("%s: status %d, want %d", sender, a.Code, c.code)
 		}
 	}
 }

@@ -7,97 +7,97 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"iter"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/endpoint"
-	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/test/apitest"
 	"github.com/quorate/quorate/test/panictest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(panictest.Guard(m)) }
 
 // startServer starts a server on a free loopback port and returns its base URL.
-func startServer(t *testing.T, change func(*Config)) string {
+func startServer(t *testing.T, change func(*testConfig)) string {
 	t.Helper()
 	return "http://" + runServer(t, change).Addr().String()
 }
 
-// minimalConfig returns a configuration whose callbacks find nothing and object to nothing.
-func minimalConfig() Config {
-	return Config{
-		Address:  "127.0.0.1:0",
-		Allowed:  []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
-		NotReady: func() []string { return nil },
-		Status:   func() api.Status { return api.Status{Replica: api.Self{Name: "lb1"}} },
-		Workers:  func() api.Workers { return api.Workers{Index: 7, Workers: []api.Worker{}} },
-		Metrics:  prometheus.NewRegistry(),
+// A testConfig adds the answers of package query, which needs a running replica.
+type testConfig struct {
+	Config
+	Events       func(context.Context, api.Since) (iter.Seq[api.Event], error)
+	HistoryStart func() *api.Moment
+	Status       func() api.Status
+}
 
-		Traffic:          func(context.Context) api.TrafficHistory { return api.TrafficHistory{} },
-		HistoryStart:     func() *api.Moment { return nil },
-		UnservedWithout:  func(_, _, _ string, _ ...string) []string { return nil },
-		Impact:           func(_, _ *fsm.State) []string { return nil },
-		CheckKeep:        func(*fsm.Command, int, []string) string { return "" },
-		CheckMove:        func(*fsm.State, *fsm.Roll) string { return "" },
-		Responds:         func(context.Context, fsm.JVMRoute) bool { return true },
-		Failed:           func(*fsm.Command) []fsm.JVMRoute { return nil },
-		Roll:             func(*fsm.Roll) api.Roll { return api.Roll{} },
-		Rollout:          func(*fsm.State, *fsm.Rollout) api.Rollout { return api.Rollout{} },
-		Readiness:        func(context.Context, fsm.JVMRoute, appid.ID, bool) api.Readiness { return api.Readiness{} },
-		Requests:         func(context.Context, url.Values) (requestlog.Result, error) { return requestlog.Result{}, nil },
-		Request:          func(context.Context, string) (api.RequestReport, error) { return api.RequestReport{}, nil },
-		Hosts:            func() api.Hosts { return api.Hosts{} },
-		ReplicatedTokens: func() []*fsm.Token { return nil },
-		TokenUses:        func() map[string]time.Time { return nil },
-		NotJoined:        func(context.Context) []string { return nil },
-		ReadyPolled:      func(netip.Addr) {},
-		Versions: &SettingsVersions{
-			Diff:     func(_, _ *fsm.State, _ fsm.Disclosure) string { return "" },
-			Check:    func([]byte, bool) error { return nil },
-			Warnings: func([]byte) []string { return nil },
-			History:  func(int, bool, fsm.Disclosure) api.SettingsHistory { return api.SettingsHistory{} },
-		},
-		Operate: Operations{
-			Unmet:   func(*fsm.Settings) []string { return nil },
-			Doubts:  func(_, _ *fsm.State, _ []fsm.Command) []string { return nil },
-			Hazards: func(_, _ *fsm.State) []*endpoint.Error { return nil },
-			Fixed: Fixed{
-				Arrange: func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []api.SettingChange, error) {
-					return nil, nil, nil
-				},
-				Hazards: func(_ []byte, _, _ *fsm.State) []*endpoint.Error { return nil },
-			},
-		},
+// minimalConfig returns a configuration whose callbacks find nothing and object to nothing.
+func minimalConfig() testConfig {
+	return testConfig{
+		Address:      "127.0.0.1:0",
+		Allowed:      apitest.Loopback,
+		Control:      apitest.NewEmptyCluster().Control(),
+		Metrics:      prometheus.NewRegistry(),
+		NotReady:     func() []string { return nil },
+		NotJoined:    func(context.Context) []string { return nil },
+		ReadyPolled:  func(netip.Addr) {},
+		HistoryStart: func() *api.Moment { return nil },
+		Status:       func() api.Status { return api.Status{Replica: api.Self{Name: "lb1"}} },
 	}
 }
 
+type testEvents struct{ config testConfig }
+
+func (e testEvents) Events(ctx context.Context, since api.Since) (iter.Seq[api.Event], error) {
+	return e.config.Events(ctx, since)
+}
+
+func (e testEvents) HistoryStart() *api.Moment { return e.config.HistoryStart() }
+
+// withoutQueries returns the routes of s, with constant responses in place of package query.
+func withoutQueries(s *Server, status func() api.Status) []route {
+	table := s.routeTable()
+	queries := []string{api.ListHosts.Name, api.GetTraffic.Name, api.ExplainRouting.Name, api.GetHistory.Name, api.GetChanges.Name,
+		api.GetSettings.Name, api.GetSettingsHistory.Name, api.SearchRequests.Name, api.GetRequest.Name}
+	for i, rt := range table {
+		switch name := rt.endpoint.Name; {
+		case name == api.GetStatus.Name:
+			table[i].handler = func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, 200, status()) }
+		case name == api.ListWorkers.Name || slices.Contains(queries, name):
+			table[i].handler = func(w http.ResponseWriter, _ *http.Request) {
+				writeJSON(w, 200, api.Workers{Index: 7, Workers: []api.Worker{}})
+			}
+		}
+	}
+	return table
+}
+
 // openServer opens a server with minimal callbacks, which change can replace. It does not run it.
-func openServer(t *testing.T, change func(*Config)) *Server {
+func openServer(t *testing.T, change func(*testConfig)) *Server {
 	t.Helper()
 	c := minimalConfig()
 	if change != nil {
 		change(&c)
 	}
-	s, err := Open(c)
+	s, err := Open(c.Config)
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.events = testEvents{c}
+	s.http.Handler = s.newHandler(withoutQueries(s, c.Status))
 	return s
 }
 
-func runServer(t *testing.T, change func(*Config)) *Server {
+func runServer(t *testing.T, change func(*testConfig)) *Server {
 	t.Helper()
 	s := openServer(t, change)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -118,8 +118,8 @@ func requestWithToken(t *testing.T, method, url, token string) (int, string) {
 	if token != "" {
 		header = []string{"Authorization", "Bearer " + token}
 	}
-	a := do(t, method, url, header...)
-	return a.code, a.body
+	a := apitest.Do(t, method, url, header...)
+	return a.Code, a.Body
 }
 
 func TestEndpointsRespond(t *testing.T) {
@@ -151,7 +151,7 @@ func TestEndpointsRespond(t *testing.T) {
 }
 
 func TestNotReadyReportsReasons(t *testing.T) {
-	url := startServer(t, func(c *Config) { c.NotReady = func() []string { return []string{"cluster not formed"} } })
+	url := startServer(t, func(c *testConfig) { c.NotReady = func() []string { return []string{"cluster not formed"} } })
 	code, body := requestWithToken(t, "GET", url+"/health/ready", "")
 	if code != 503 || body != `{"reasons":["cluster not formed"]}`+"\n" {
 		t.Errorf("%d %q", code, body)
@@ -162,7 +162,7 @@ func TestNotReadyReportsReasons(t *testing.T) {
 }
 
 func TestForeignNetworkIsRefused(t *testing.T) {
-	url := startServer(t, func(c *Config) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
+	url := startServer(t, func(c *testConfig) { c.Allowed = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
 	for _, path := range []string{"/health/live", "/api/v1/status", "/metrics"} {
 		if code, body := requestWithToken(t, "GET", url+path, ""); code != 403 || !strings.Contains(body, "admin.allowed_cidrs") {
 			t.Errorf("%s: %d %q", path, code, body)
@@ -180,7 +180,7 @@ func TestTokensAreRequired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	url := startServer(t, func(c *Config) { c.Tokens = tokens })
+	url := startServer(t, func(c *testConfig) { c.Tokens = tokens })
 	if code, _ := requestWithToken(t, "GET", url+"/api/v1/status", ""); code != 401 {
 		t.Errorf("without a token: %d", code)
 	}
@@ -197,7 +197,7 @@ func TestTokensAreRequired(t *testing.T) {
 
 func TestSetTokens(t *testing.T) {
 	token := func(text string) Token { return Token{Name: text, Role: "view", Hash: sha256.Sum256([]byte(text))} }
-	s := runServer(t, func(c *Config) { c.Tokens = []Token{token("old")} })
+	s := runServer(t, func(c *testConfig) { c.Tokens = []Token{token("old")} })
 	if err := s.SetTokens(nil); err == nil {
 		t.Error("tokens ended while running")
 	}
@@ -234,14 +234,14 @@ func TestReadTokensNamesTheLine(t *testing.T) {
 
 func TestInitRequiresRequestHeader(t *testing.T) {
 	formed := 0
-	url := startServer(t, func(c *Config) {
-		c.Form = func(context.Context) (string, error) {
-			if formed++; formed > 1 {
-				return "", errors.New("belongs to a cluster already")
-			}
-			return "3f7d19aa", nil
+	f := apitest.NewCluster(t)
+	f.OnMembers = func() {
+		formed++
+		if formed > 1 {
+			f.MemberError = errors.New("belongs to a cluster already")
 		}
-	})
+	}
+	url := startAPI(t, f, nil)
 	post := func(header string) (int, string) {
 		r, err := http.NewRequest("POST", url+"/api/v1/init", nil)
 		if err != nil {
@@ -260,7 +260,7 @@ func TestInitRequiresRequestHeader(t *testing.T) {
 	if code, _ := post(""); code != 403 || formed != 0 {
 		t.Errorf("without the header: %d, formed %d times", code, formed)
 	}
-	if code, body := post("1"); code != 200 || body != `{"cluster":"3f7d19aa"}`+"\n" {
+	if code, body := post("1"); code != 200 || body != `{"cluster":"one"}`+"\n" {
 		t.Errorf("%d %q", code, body)
 	}
 	if code, body := post("1"); code != 409 || !strings.Contains(body, "already") {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -27,12 +28,9 @@ func (s *Server) fileTokens() []Token {
 }
 
 func (s *Server) listTokens(c *call, _ *endpoint.None) (api.Tokens, error) {
-	st, err := c.latestState()
-	if err != nil {
-		return api.Tokens{}, err
-	}
+	st := c.control.State()
 	out := api.Tokens{Tokens: []api.TokenInfo{}, Required: s.tokens.Load() != nil}
-	uses := s.cfg.TokenUses()
+	uses := s.tokenUsesOfAllReplicas()
 	lastUse := func(name string, since int64) *time.Time {
 		if used := uses[name]; used.UnixMilli() >= since { // an earlier token may have had this name
 			return new(used.UTC())
@@ -60,7 +58,7 @@ func (s *Server) addToken(c *call, q *api.AddTokenRequest) (api.TokenChange, err
 	}
 	change, err := s.changeToken(c, q.Name, q.Reason, fsm.AddToken(token))
 	change.Token = secret
-	change.Warning = unknownBalancerWarning(c.state, token.Balancer)
+	change.Warning = unknownBalancerWarning(c.control.State(), token.Balancer)
 	return change, err
 }
 
@@ -78,7 +76,7 @@ func (s *Server) isFileToken(name string) bool {
 
 func (s *Server) revokeToken(c *call, q *api.RevokeTokenRequest) (api.TokenChange, error) {
 	switch {
-	case slices.ContainsFunc(c.state.Tokens(), func(t *fsm.Token) bool { return t.Name == q.Name }):
+	case slices.ContainsFunc(c.control.State().Tokens(), func(t *fsm.Token) bool { return t.Name == q.Name }):
 		return s.changeToken(c, q.Name, q.Reason, fsm.RevokeToken(q.Name))
 	case s.isFileToken(q.Name):
 		return api.TokenChange{}, endpoint.Errorf(endpoint.NotFound, "%s is in admin.tokens_file: remove its line on every replica, and run `quorate reload` there", q.Name).In("name")
@@ -87,9 +85,13 @@ func (s *Server) revokeToken(c *call, q *api.RevokeTokenRequest) (api.TokenChang
 }
 
 func (s *Server) changeToken(c *call, name, reason string, command fsm.Command) (api.TokenChange, error) {
-	c.ignoreCancellation() // revoking the caller's own token cancels the request
-	index, err := c.propose(reason, command)
-	return api.TokenChange{Name: name, Index: index, Required: s.tokens.Load() != nil, Unconfirmed: c.unconfirmed(index)}, err
+	// Revoking the caller's own token cancels the request.
+	change, err := s.cfg.Control.Begin(context.WithoutCancel(c.request.Context()), c.user.Caller, c.spec)
+	if err != nil {
+		return api.TokenChange{}, err
+	}
+	index, err := change.Commit(reason, command)
+	return api.TokenChange{Name: name, Index: index, Required: s.tokens.Load() != nil, Unconfirmed: change.Unconfirmed(index)}, err
 }
 
 // TokensChanged ends the requests, such as event streams, whose replicated token has been revoked.
@@ -98,7 +100,7 @@ func (s *Server) TokensChanged() {
 	defer s.active.Unlock()
 	s.cancelRevoked()
 	for name := range s.uses.Range {
-		if !s.isFileToken(name.(string)) && !slices.ContainsFunc(s.cfg.ReplicatedTokens(), func(t *fsm.Token) bool { return t.Name == name }) {
+		if !s.isFileToken(name.(string)) && !slices.ContainsFunc(s.replicatedTokens(), func(t *fsm.Token) bool { return t.Name == name }) {
 			s.uses.Delete(name)
 		}
 	}
@@ -111,4 +113,30 @@ func (s *Server) TokenUses() map[string]time.Time {
 		uses[name.(string)] = used.(time.Time)
 	}
 	return uses
+}
+
+// tokenUsesOfAllReplicas returns when each token was last used on any replica, since that replica started.
+func (s *Server) tokenUsesOfAllReplicas() map[string]time.Time {
+	uses := s.TokenUses()
+	for _, m := range s.cfg.Control.Raft.Members() {
+		for name, used := range m.Report.TokensUsed {
+			if used.After(uses[name]) {
+				uses[name] = used
+			}
+		}
+	}
+	return uses
+}
+
+// replicatedTokens returns the tokens in the state, which are accepted in addition to those of the file.
+func (s *Server) replicatedTokens() []*fsm.Token { return s.cfg.Control.Raft.State().State.Tokens() }
+
+// teamTokens returns the names of a balancer's deploy tokens in the file.
+func (s *Server) teamTokens(balancer string) (names []string) {
+	for _, t := range s.fileTokens() {
+		if balancer != "" && t.Balancer == balancer {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }

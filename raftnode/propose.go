@@ -57,6 +57,19 @@ func (r *Replica) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uin
 	return res, index, nil
 }
 
+// ReadLatest is like Read. Without a quorum, it returns the local state and an upper bound on its age.
+func (r *Replica) ReadLatest(ctx context.Context) (state *fsm.State, age time.Duration) {
+	state, err := r.Read(ctx)
+	if err == nil {
+		return state, 0
+	}
+	age = time.Second // a leader is known but did not respond in time
+	if lost := r.Status().LostSince; !lost.IsZero() {
+		age = max(age, time.Since(lost))
+	}
+	return r.State().State, age
+}
+
 // ErrGuardFailed means that ProposeAll changed nothing, because the guard of its first command did not hold.
 var ErrGuardFailed = errors.New(fsm.GuardFailed)
 

@@ -185,3 +185,6 @@ func (q *IntentRequest) Validate() error {
 func (q *IntentRequest) Selector() appid.ID {
 	return appid.ID{Host: q.Alias, Path: fsm.Path(q.Context)}
 }
+
+// Waits reports whether the response waits for the end of the drain.
+func (q *IntentRequest) Waits() bool { return q.Timeout > 0 }

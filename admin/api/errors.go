@@ -105,3 +105,19 @@ func checkReason(reason string) error {
 	}
 	return nil
 }
+
+// UnavailableAs returns the response for err, with the given summary if its status is 503. It
+// returns nil if err is nil.
+func UnavailableAs(summary string, err error) error {
+	if err == nil {
+		return nil
+	}
+	response := ErrorResponse(err)
+	if response.Code.Status() == http.StatusServiceUnavailable {
+		response.Summary = summary
+	}
+	return response
+}
+
+// HistoryError returns the response for the error of a query against the history, or nil.
+func HistoryError(err error) error { return UnavailableAs("history not readable", err) }

@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy"
-	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 // fakeCluster is an in-memory state, served by the console and API of one replica.
@@ -47,29 +47,19 @@ func newFakeCluster(t *testing.T, more ...fsm.Command) *fakeCluster {
 	workers := func() api.Workers {
 		return stateview.WorkersOf(proxy.TableOf(f.currentState()), 7, time.UnixMilli(f.currentState().Time()))
 	}
-	status := sampleStatus()
+	replica := apitest.Replica{
+		Look:          func() clusterstatus.View { return apitest.ViewOf(proxy.TableOf(f.currentState())) },
+		Apply:         func(commands ...fsm.Command) ([]fsm.Result, error) { return []fsm.Result{f.apply(t, commands...)}, nil },
+		DrainProgress: func(r fsm.JVMRoute, id appid.ID) api.Drain { return f.drainStatus(t.Context(), r, id) },
+	}
+	decider, status := replica.Control(), sampleStatus()
 	pages := New(Config{
 		Replica: "lb1", Log: slog.New(slog.DiscardHandler),
 		HeadlineParts: func(*api.Status) (string, string) { return "Healthy", "all." },
 		Status:        func() api.Status { return status }, Workers: workers,
-		Drained: f.drainStatus, UnservedWithout: f.unservedWithout, Counters: noCounters,
+		Drained: f.drainStatus, UnservedWithout: decider.UnservedWithout, Counters: noCounters,
 	}).Pages()
-	f.url = startAdmin(t, admin.Config{Console: pages, Workers: workers, UnservedWithout: f.unservedWithout,
-		Impact: func(_, _ *fsm.State) []string { return nil },
-		Members: admin.Membership{
-			Remove: func(_ context.Context, name string) (api.Removed, error) { return api.Removed{Name: name}, nil },
-			Transfer: func(_ context.Context, name string) (api.TransferResult, error) {
-				return api.TransferResult{Name: name}, nil
-			},
-		},
-		Operate: admin.Operations{
-			Replica:       "lb1",
-			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return f.currentState(), 0, nil },
-			ReadConfirmed: func(context.Context) (*fsm.State, error) { return f.currentState(), nil },
-			Drained:       f.drainStatus,
-			Unconfirmed:   func(context.Context, uint64) []string { return []string{} },
-			Propose:       func(_ context.Context, c fsm.Command) (fsm.Result, uint64, error) { return f.apply(t, c), 8, nil },
-		}})
+	f.url = startAdmin(t, admin.Config{Console: pages, Control: decider})
 	return f
 }
 
@@ -95,12 +85,6 @@ func (f *fakeCluster) apply(t *testing.T, commands ...fsm.Command) fsm.Result {
 		}
 	}
 	return results[len(results)-1]
-}
-
-func (f *fakeCluster) unservedWithout(worker, path, alias string, others ...string) []string {
-	self := raftnode.Member{Self: true, Reachable: true, Report: raftnode.Report{Ready: true, Addresses: raftnode.Addresses{Traffic: []string{":80"}}}}
-	view := clusterstatus.View{Table: proxy.TableOf(f.currentState()), Members: []raftnode.Member{self}}
-	return view.UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
 }
 
 func (f *fakeCluster) drainStatus(_ context.Context, r fsm.JVMRoute, id appid.ID) api.Drain {

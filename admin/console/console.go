@@ -37,7 +37,7 @@ import (
 )
 
 // Config provides the data for the pages. All callbacks are required unless noted otherwise, and must be safe for
-// concurrent use. They return an admin.InvalidRequestError if a parameter in the page's URL is
+// concurrent use. They return an api.InvalidRequestError if a parameter in the page's URL is
 // invalid.
 type Config struct {
 	Replica string // name of this replica
@@ -67,10 +67,10 @@ type Config struct {
 	Events    func(context.Context, api.Since) (iter.Seq[api.Event], error)
 	Traffic   func(context.Context) api.TrafficHistory
 
-	// SettingsHistory is like admin.SettingsVersions.History, but can omit old changes.
+	// SettingsHistory returns the latest changes of the shared settings, and can omit old changes.
 	SettingsHistory func(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory
 
-	// Requests and Request are as in admin.Config, and Counters collects the counters of all replicas.
+	// Requests and Request are as in query.Service, and Counters collects the counters of all replicas.
 	Requests func(context.Context, url.Values) (requestlog.Result, error)
 	Request  func(ctx context.Context, id string) (api.RequestReport, error)
 	Counters func(context.Context, counters.Query) []counters.Replica

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -19,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 // testConsole is an admin port that serves the console.
@@ -66,7 +68,7 @@ func startAdmin(t *testing.T, c admin.Config) string {
 	t.Helper()
 	c.Address, c.Allowed = "127.0.0.1:0", []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	c.NotReady = func() []string { return nil }
-	c.ReplicatedTokens = func() []*fsm.Token { return nil }
+	c.Control = cmp.Or(c.Control, apitest.NewEmptyCluster().Control())
 	s, err := admin.Open(c)
 	if err != nil {
 		t.Fatal(err)

@@ -30,9 +30,9 @@ func TestRequestsRequireTheDrainRole(t *testing.T) {
 	for _, role := range []string{"view", "drain"} {
 		tokens = append(tokens, admin.Token{Name: role, Role: role, Hash: sha256.Sum256([]byte(role))})
 	}
-	base := startAdmin(t, admin.Config{Console: pages, Tokens: tokens, Requests: list, Request: one})
+	base := startAdmin(t, admin.Config{Console: pages, Tokens: tokens})
 	for _, token := range tokens {
-		for _, path := range []string{"/requests", "/requests/1", "/api/v1/requests", "/api/v1/requests/1"} {
+		for _, path := range []string{"/requests", "/requests/1"} {
 			code, body := get(t, strings.Replace(base, "//", "//user:"+token.Name+"@", 1)+path)
 			if want := token.Role == "drain"; (code == 200) != want || strings.Contains(body, "/private") != want {
 				t.Errorf("%s with the %s role: %d %s", path, token.Role, code, body)

@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
-func (s *Server) listCertificates(*call, *endpoint.None) (api.Certificates, error) {
-	return api.Certificates{Certificates: append([]api.Certificate{}, s.cfg.Status().Certificates...)}, nil
+func (c *Call) ListCertificates(*endpoint.None) (api.Certificates, error) {
+	return api.Certificates{Certificates: append([]api.Certificate{}, c.Observer.Status().Certificates...)}, nil
 }
 
-// renewCertificate makes a host's renewal due, and ends its backoff and that of the account.
-func (s *Server) renewCertificate(c *call, q *api.RenewalRequest) (renewal api.CertificateRenewal, err error) {
+// RenewCertificate makes a host's renewal due, and ends its backoff and that of the account.
+func (c *Call) RenewCertificate(q *api.RenewalRequest) (renewal api.CertificateRenewal, err error) {
 	renewal.Host = q.Host
 	domain := strings.TrimPrefix(q.Host, "*.")
 	if name, err := idna.Lookup.ToASCII(strings.TrimSuffix(domain, ".")); err == nil {
@@ -38,17 +38,13 @@ func (s *Server) renewCertificate(c *call, q *api.RenewalRequest) (renewal api.C
 		account.ClearFailures()
 		commands = append(commands, account.WriteCommand("retry requested"))
 	}
-	for _, command := range commands {
-		renewal.Index, err = c.propose(command.Reason, command)
-		if err != nil {
-			break
-		}
-	}
+	done, err := c.commit(c.plan(0, commands...))
+	renewal.Index = done.index
 	return renewal, err
 }
 
-// rotateAccountKey makes the replacement of the ACME account's key due.
-func (s *Server) rotateAccountKey(c *call, _ *endpoint.None) (api.KeyRotation, error) {
+// RotateAccountKey makes the replacement of the ACME account's key due.
+func (c *Call) RotateAccountKey(_ *endpoint.None) (api.KeyRotation, error) {
 	account := c.state.ACMERecord("")
 	if account.AccountURL == "" {
 		return api.KeyRotation{}, notChanged(&api.Refused{Detail: "no ACME account is registered",
@@ -57,6 +53,6 @@ func (s *Server) rotateAccountKey(c *call, _ *endpoint.None) (api.KeyRotation, e
 	account.RenewAt = time.Now().UnixMilli()
 	account.ClearFailures()
 	command := account.WriteCommand("key rotation requested")
-	index, err := c.propose(command.Reason, command)
+	index, err := c.Commit(command.Reason, command)
 	return api.KeyRotation{Index: index}, err
 }

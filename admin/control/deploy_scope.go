@@ -11,21 +11,20 @@ import (
 )
 
 // This file limits the deploy role to its balancer. The router admits that role only to the changes that declare
-// AdmitsDeploy, and call.propose passes every command to checkScope. A handler that previews its commands, for a
-// dry run or a check of their impact, calls checkScope first.
+// AdmitsDeploy, and Call.commit passes every command to checkScope.
 //
 // The checks read the state that a quorum confirmed when the request arrived.
 
 // checkScope returns an error if the caller has the deploy role, and a command is not within its balancer.
-func (c *call) checkScope(commands ...fsm.Command) error {
-	if c.user.role != api.RoleDeploy {
+func (c *Call) checkScope(commands []fsm.Command) error {
+	if c.by.Role != api.RoleDeploy {
 		return nil
 	}
-	scope := deployScope{state: c.state, balancer: c.user.balancer, fileTokens: c.server.fileTokens()}
+	scope := deployScope{state: c.state, balancer: c.by.Balancer, fileTokens: c.by.TeamTokens}
 	for i := range commands {
 		if why := scope.checkCommand(&commands[i]); why != "" {
-			limit := fmt.Sprintf("token %s can change only the balancer %s", c.user.name, c.user.balancer)
-			return c.server.reject(c.request, endpoint.Forbidden, limit+": "+why)
+			limit := fmt.Sprintf("token %s can change only the balancer %s", c.by.Name, c.by.Balancer)
+			return endpoint.Errorf(endpoint.Forbidden, "%s: %s", limit, why)
 		}
 	}
 	return nil
@@ -36,7 +35,7 @@ func (c *call) checkScope(commands ...fsm.Command) error {
 type deployScope struct {
 	state      *fsm.State
 	balancer   string
-	fileTokens []Token
+	fileTokens []string // the names of the balancer's tokens in admin.tokens_file
 }
 
 // checkCommand refuses every operation that it does not know.
@@ -134,8 +133,7 @@ func (s deployScope) siteAdvice() string {
 // only that name, and so has one on all workers before schema version 10.
 func (s deployScope) isOwnToken(name string) bool {
 	isStored := slices.ContainsFunc(s.state.Tokens(), func(t *fsm.Token) bool { return t.Name == name && t.Balancer == s.balancer })
-	isInFile := slices.ContainsFunc(s.fileTokens, func(t Token) bool { return t.Name == name && t.Balancer == s.balancer })
-	return isStored || isInFile
+	return isStored || slices.Contains(s.fileTokens, name)
 }
 
 // checkRollout checks the start of a rollout, or an action on the one with the ID of r.

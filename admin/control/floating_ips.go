@@ -10,17 +10,17 @@ import (
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
-func (s *Server) listFloatingIPs(*call, *endpoint.None) (api.FloatingIPs, error) {
-	return api.FloatingIPs{FloatingIPs: append([]api.FloatingIP{}, s.cfg.Status().FloatingIPs...)}, nil
+func (c *Call) ListFloatingIPs(*endpoint.None) (api.FloatingIPs, error) {
+	return api.FloatingIPs{FloatingIPs: append([]api.FloatingIP{}, c.Observer.Status().FloatingIPs...)}, nil
 }
 
-func (s *Server) moveFloatingIP(c *call, q *api.MoveRequest) (api.FloatingIPMove, error) {
-	status := s.cfg.Status()
+func (c *Call) MoveFloatingIP(q *api.MoveRequest) (api.FloatingIPMove, error) {
+	status := c.Observer.Status()
 	move, refusal := planMove(&status, q.Address, q.To)
 	if refusal != nil {
 		return move, notChanged(refusal)
 	}
-	index, err := c.propose(q.Reason, fsm.FloatingIP{Address: move.Address}.AssignCommand(move.To))
+	index, err := c.Commit(q.Reason, fsm.FloatingIP{Address: move.Address}.AssignCommand(move.To))
 	move.Index = index
 	return move, err
 }

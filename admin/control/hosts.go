@@ -8,9 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/endpoint"
 )
 
-func (s *Server) listHosts(*call, *endpoint.None) (api.Hosts, error) { return s.cfg.Hosts(), nil }
-
-func (s *Server) forgetHosts(c *call, q *api.ForgetHostsRequest) (api.ForgottenHosts, error) {
+func (c *Call) ForgetHosts(q *api.ForgetHostsRequest) (api.ForgottenHosts, error) {
 	var names []string
 	for _, host := range q.Hosts {
 		names = append(names, fsm.CanonicalHost(host))
@@ -23,6 +21,6 @@ func (s *Server) forgetHosts(c *call, q *api.ForgetHostsRequest) (api.ForgottenH
 			return api.ForgottenHosts{}, endpoint.Errorf(endpoint.NotFound, "the host name %q is not remembered; %s", q.Hosts[i], known).In("hosts")
 		}
 	}
-	index, err := c.propose(q.Reason, command)
-	return api.ForgottenHosts{Index: index, Hosts: sorted, Unconfirmed: c.unconfirmed(index)}, err
+	index, err := c.Commit(q.Reason, command)
+	return api.ForgottenHosts{Index: index, Hosts: sorted, Unconfirmed: c.Unconfirmed(index)}, err
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/status/stateview"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/syncutil"
 )
 
@@ -34,89 +34,119 @@ func resolveIntent(q *api.IntentRequest, st *fsm.State, route fsm.JVMRoute, op f
 	return checkAppChange(st, op, q)
 }
 
-// changeWorker returns the handler of a worker's drain, hold or release.
-func (s *Server) changeWorker(op fsm.Op) handler[api.WorkerIntentRequest, api.Drain] {
-	return func(c *call, q *api.WorkerIntentRequest) (api.Drain, error) {
-		return s.changeIntent(c, resolveRoute(c.state, q.Route), op, &q.IntentRequest)
+// ChangeWorker returns the handler of a worker's drain, hold or release.
+func ChangeWorker(op fsm.Op) Handler[api.WorkerIntentRequest, api.Drain] {
+	return func(c *Call, q *api.WorkerIntentRequest) (api.Drain, error) {
+		return c.changeIntent(resolveRoute(c.state, q.Route), op, &q.IntentRequest)
 	}
 }
 
-// changeApplication returns the handler of an application's drain, hold or release on all workers.
-func (s *Server) changeApplication(op fsm.Op) handler[api.IntentRequest, api.Drain] {
-	return func(c *call, q *api.IntentRequest) (api.Drain, error) { return s.changeIntent(c, "", op, q) }
+// ChangeApplication returns the handler of an application's drain, hold or release on all workers.
+func ChangeApplication(op fsm.Op) Handler[api.IntentRequest, api.Drain] {
+	return func(c *Call, q *api.IntentRequest) (api.Drain, error) { return c.changeIntent("", op, q) }
 }
 
-func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) (api.Drain, error) {
-	if err := resolveIntent(q, c.state, route, op); err != nil {
+func (c *Call) changeIntent(route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) (api.Drain, error) {
+	change, err := c.planIntent(route, op, q)
+	if err != nil {
 		return api.Drain{}, err
+	}
+	if _, err := c.commit(change); err != nil {
+		return api.Drain{}, withIntentAdvice(err, op, q)
+	}
+	if op == fsm.OpDrain && q.Timeout > 0 && !q.DryRun {
+		c.awaitDrained(route, q)
+	}
+	return c.describeIntent(change, q), nil
+}
+
+// planIntent resolves a drain, hold or release.
+func (c *Call) planIntent(route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) (*whatif.Change, error) {
+	if err := resolveIntent(q, c.state, route, op); err != nil {
+		return nil, err
 	}
 	if q.Keep > 0 && (route == "" || op == fsm.OpRelease) {
-		return api.Drain{}, api.InvalidField("keep", "keep applies only to the drain or hold of a worker")
+		return nil, api.InvalidField("keep", "keep applies only to the drain or hold of a worker")
 	}
 	if q.ForZone && route == "" {
-		return api.Drain{}, api.InvalidField("for_zone", "for_zone applies only to a worker: omit it, or name a worker")
+		return nil, api.InvalidField("for_zone", "for_zone applies only to a worker: omit it, or name a worker")
 	}
-	commands := s.intentCommands(c.state, route, op, q)
-	if err := c.checkScope(commands...); err != nil {
-		return api.Drain{}, err
-	}
+	commands := c.intentCommands(c.state, route, op, q)
 	if route == "" {
-		if err := checkOneApplication(c.state, op, q); err != nil {
-			return api.Drain{}, err
+		if err := cmp.Or(c.checkScope(commands), checkOneApplication(c.state, op, q)); err != nil {
+			return nil, err
 		}
 	}
-	if err := s.checkKeep(c.state, commands[0], q); err != nil {
-		return api.Drain{}, err
+	change := c.plan(whatif.Withdrawal, withReason(q.Reason, commands...)...)
+	change.DryRun = q.DryRun
+	change.Keep = q.Keep
+	change.Without = q.Without
+	return change, nil
+}
+
+// withIntentAdvice adds a way out if the state machine has rejected a drain or hold.
+func withIntentAdvice(err error, op fsm.Op, q *api.IntentRequest) error {
+	rejection, isRejected := errors.AsType[*api.Refused](err)
+	switch {
+	case !isRejected || op == fsm.OpRelease:
+	case q.Keep > 0:
+		rejection.Detail += whatif.KeepAdvice // a concurrent command has taken another worker
+	default:
+		rejection.Hint = "Run `quorate workers` to see the drains and holds, and `quorate release` to end one"
 	}
-	if q.DryRun {
-		return s.previewIntent(c, commands[0], q)
-	}
-	if _, err := c.propose(q.Reason, commands...); err != nil {
-		if e, ok := errors.AsType[*endpoint.Error](err); ok && e.Code == endpoint.Refused && q.Keep > 0 {
-			e.Detail += keepAdvice // a concurrent command has taken another worker
-		} else if ok && e.Code == endpoint.Refused && op != fsm.OpRelease {
-			e.Hint = "Run `quorate workers` to see the drains and holds, and `quorate release` to end one"
-		}
-		return api.Drain{}, err
-	}
-	if op == fsm.OpDrain && q.Timeout > 0 {
-		c.allowLongResponse()
-		s.awaitDrained(c.request.Context(), route, q)
-		if err := c.reauthorize(); err != nil {
-			return api.Drain{}, err
-		}
-	}
-	result := visibleTo(s.drained(c.request.Context(), route, q), c.user)
+	return err
+}
+
+// describeIntent returns the result of a drain, hold or release, or of its dry run.
+func (c *Call) describeIntent(change *whatif.Change, q *api.IntentRequest) api.Drain {
+	route, isRelease := change.Commands[0].Route, change.Commands[0].Op == fsm.OpRelease
+	d := c.drained(c.request, route, q)
 	if route == "" {
-		setNames(&result, c.state, q.Selector())
+		setNames(&d, c.state, q.Selector())
 	}
-	if op == fsm.OpRelease && route != "" {
-		result.Losing = stateview.LosingVersionsOf(c.state, route)
+	switch {
+	case isRelease && route != "" && !q.DryRun:
+		d.Losing = stateview.LosingVersionsOf(c.state, route)
+	case !isRelease && q.DryRun:
+		d.Unserved = c.UnservedWithout(string(route), q.Context, q.Alias, q.Without...)
+		if !c.Observer.View().HasTwin(route) { // much faster than the impact
+			d.Impact = change.Impact()
+		}
 	}
-	return result, nil
+	return d
+}
+
+// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker were drained.
+// A non-empty path or alias limits the drain, and the other workers count as drained too.
+func (c *Control) UnservedWithout(worker, path, alias string, others ...string) []string {
+	if worker == "" {
+		return nil // an application that is drained on all workers is unavailable on purpose
+	}
+	c.Prober.VerifySubstitutes(fsm.JVMRoute(worker))
+	return c.Observer.View().UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
 }
 
 // intentCommands returns the commands for a drain, hold or release.
-func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) []fsm.Command {
+func (c *Call) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) []fsm.Command {
 	if route == "" {
 		return appCommands(st, op, q)
 	}
-	c := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
+	command := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if q.ForZone {
-		c.SetForZone()
+		command.SetForZone()
 	}
-	keepEarlier(q, st, &c)
+	keepEarlier(q, st, &command)
 	switch {
 	case q.Keep > 0:
-		unavailable := s.cfg.Failed(&c)
+		unavailable := c.Observer.View().FailedFor(&command)
 		for _, name := range q.Without {
 			unavailable = append(unavailable, resolveRoute(st, name))
 		}
-		c.SetKeep(q.Keep, slices.DeleteFunc(unavailable, func(r fsm.JVMRoute) bool { return st.Node(r) == nil }))
+		command.SetKeep(q.Keep, slices.DeleteFunc(unavailable, func(r fsm.JVMRoute) bool { return st.Node(r) == nil }))
 	case op == fsm.OpRelease && q.Context == "" && !q.WorkerOnly && !q.ForZone:
-		return s.workerCommands(st, route, op)
+		return WorkerCommands(st, route, op)
 	}
-	return []fsm.Command{c}
+	return []fsm.Command{command}
 }
 
 // keepEarlier sets the reason of q and the idle time of c. What q omits stays as it is, because the request may repeat
@@ -131,44 +161,12 @@ func keepEarlier(q *api.IntentRequest, st *fsm.State, c *fsm.Command) {
 	}
 }
 
-const keepAdvice = "; start, repair or release another worker first, or lower --keep"
-
-// checkKeep returns an error if a drain or hold would leave too few workers. The state machine counts them
-// again, in case of concurrent commands, but does not know the rules.
-func (s *Server) checkKeep(st *fsm.State, command fsm.Command, q *api.IntentRequest) error {
-	if q.Keep == 0 {
-		return nil
-	}
-	command.Origin = fsm.FromOperator
-	_, result := fsm.Preview(st, command)
-	why := cmp.Or(s.cfg.CheckKeep(&command, q.Keep, q.Without), result.Mess)
-	if why != "" {
-		return endpoint.Errorf(endpoint.Refused, "%s", why+keepAdvice)
-	}
-	return nil
-}
-
-// previewIntent returns the result of the dry run of a drain, hold or release.
-func (s *Server) previewIntent(c *call, command fsm.Command, q *api.IntentRequest) (api.Drain, error) {
-	now := visibleTo(s.drained(c.ctx, command.Route, q), c.user)
-	if command.Route == "" {
-		setNames(&now, c.state, q.Selector())
-	}
-	if command.Op != fsm.OpRelease {
-		now.Unserved = s.unservedWithout(string(command.Route), q.Context, q.Alias, q.Without...)
-		if s.cfg.HasTwin == nil || !s.cfg.HasTwin(string(command.Route)) {
-			now.Impact = s.impactOf(c.state, command)
-		}
-	}
-	return now, nil
-}
-
 // awaitDrained blocks until the worker is drained or q.Timeout expires.
-func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *api.IntentRequest) {
-	ctx, cancel := context.WithTimeout(ctx, api.Seconds(q.Timeout))
+func (c *Call) awaitDrained(r fsm.JVMRoute, q *api.IntentRequest) {
+	ctx, cancel := context.WithTimeout(c.request, api.Seconds(q.Timeout))
 	defer cancel()
 	for range syncutil.Every(ctx, time.Second) {
-		now := s.drained(ctx, r, q)
+		now := c.drained(ctx, r, q)
 		idle := now.RequiredIdle()
 		if _, isStored := now.Hold.StoredIdle(); !isStored && q.Idle > 0 { // a hold takes precedence over the drain
 			idle = api.Seconds(q.Idle)
@@ -177,4 +175,26 @@ func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *api.Intent
 			return
 		}
 	}
+}
+
+// WorkerCommands returns the commands that apply op to an entire worker. A release also releases the
+// worker's contexts, as enabling a node does in httpd.
+func WorkerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
+	out := []fsm.Command{{Op: op, Route: r}}
+	if op != fsm.OpRelease {
+		return out
+	}
+	return append(out, contextReleases(st, r)...)
+}
+
+// contextReleases returns the commands that end the drains and holds of a worker's applications.
+func contextReleases(st *fsm.State, r fsm.JVMRoute) (commands []fsm.Command) {
+	intent := st.Intent(r)
+	if intent == nil {
+		return nil
+	}
+	for _, h := range intent.Contexts { // sorted by path
+		commands = append(commands, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: r, Context: h.Path})
+	}
+	return slices.CompactFunc(commands, func(a, b fsm.Command) bool { return a.Context == b.Context })
 }

@@ -6,39 +6,25 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/status/stateview"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func (s *Server) setLiveVersion(c *call, q *api.LiveVersionRequest) (api.LiveVersionResult, error) {
+func (c *Call) SetLiveVersion(q *api.LiveVersionRequest) (api.LiveVersionResult, error) {
 	v, err := requestedLiveVersion(q, c.state)
 	if err != nil {
 		return api.LiveVersionResult{}, err
 	}
-	command := fsm.SetLiveVersion(v)
-	if err := c.checkScope(command); err != nil {
-		return api.LiveVersionResult{}, err
-	}
-	if absent := absentPartOf(c.state, v); absent != "" && !q.Force {
-		return api.LiveVersionResult{}, endpoint.Errorf(endpoint.Refused, "%s has not registered %s; check the name with `quorate workers`, or add --force", absent, q.Context)
-	}
-	impact := s.impactOf(c.state, command)
-	if len(impact) > 0 && !q.Force {
-		return api.LiveVersionResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; repair or release %s first, or add --force",
-			textfmt.Some(impact, 10), v)
-	}
-	index, err := c.propose(q.Reason, command)
+	change := c.plan(whatif.SetLive, withReason(q.Reason, fsm.SetLiveVersion(v))...)
+	change.Force = q.Force
+	done, err := c.commit(change)
 	if err != nil {
 		return api.LiveVersionResult{}, err
 	}
-	result := api.LiveVersionResult{Index: index, Unconfirmed: c.unconfirmed(index), Impact: impact}
-	c.startTimeout()
-	st, err := c.latestState() // this replica has applied the command, so a quorum is not needed again
-	if err != nil {
-		return result, err
-	}
+	result := api.LiveVersionResult{Index: done.index, Unconfirmed: c.Unconfirmed(done.index), Impact: change.Impact()}
+	st := c.Raft.State().State
 	for _, stored := range st.LiveVersionsAt(v.Path) {
 		if stored.Alias == v.Alias && stored.Balancer == v.Balancer && stored.Unnamed == v.Unnamed {
 			result.LiveVersion = stateview.LiveVersionOf(st, stored, st.Nodes())
@@ -89,4 +75,3 @@ func unusedLiveVersion(st *fsm.State, r *fsm.Rollout, balancer string) *fsm.Live
 	}
 	return found[0]
 }
-

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func (s *Server) forgetOutage(c *call, q *api.ForgetOutageRequest) (api.Forgotten, error) {
+func (c *Call) ForgetOutage(q *api.ForgetOutageRequest) (api.Forgotten, error) {
 	id, err := resolveApplication(c.state, q.Context, q.Alias)
 	if err != nil {
 		return api.Forgotten{}, err
@@ -29,8 +29,8 @@ func (s *Server) forgetOutage(c *call, q *api.ForgetOutageRequest) (api.Forgotte
 	if sites := sitesWithOutage(c.state, path); q.Alias == "" && len(sites) > 1 {
 		return api.Forgotten{}, api.InvalidRequestError{Field: "context", Err: appid.Ambiguous(id, sites)}
 	}
-	index, err := c.propose(q.Reason, command)
-	return api.Forgotten{Index: index, Context: string(path), Unconfirmed: c.unconfirmed(index)}, err
+	index, err := c.Commit(q.Reason, command)
+	return api.Forgotten{Index: index, Context: string(path), Unconfirmed: c.Unconfirmed(index)}, err
 }
 
 func hasOutage(st *fsm.State, path fsm.Path, alias string) bool {

@@ -2,54 +2,48 @@ package control
 
 import (
 	"context"
+	"time"
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/raftnode"
 )
 
-// Membership holds the callbacks that change the cluster's membership and leadership. The text of a
-// *Refused error is sent to the client.
-type Membership struct {
-	Remove   func(ctx context.Context, replica string) (api.Removed, error)        // the replica argument is a name or an ID
-	Transfer func(ctx context.Context, replica string) (api.TransferResult, error) // if the replica argument is empty, any voter can become the leader
-}
-
-func (s *Server) removeReplica(c *call, q *api.RemoveReplicaRequest) (api.Removed, error) {
-	left, err := s.cfg.Members.Remove(withRequester(c, q.Reason), q.Replica)
+// RemoveReplica removes a replica, which the request names by its name or ID.
+func (c *Call) RemoveReplica(q *api.RemoveReplicaRequest) (api.Removed, error) {
+	ctx, cancel := context.WithTimeout(c.request, 8*time.Second) // long enough for the leader to transfer leadership before it is removed
+	defer cancel()
+	left, err := c.Raft.Remove(raftnode.AskedBy(ctx, c.by.Source), q.Replica)
 	if err != nil {
-		return left, notChanged(err).In("replica")
+		return api.Removed{}, notChanged(convertRefusal(err)).In("replica")
 	}
-	s.cfg.Log.Info("replica removed as asked", "name", left.Name, "id", left.ID, "by", c.source(), "reason", q.Reason)
-	return left, nil
+	c.Log.Info("replica removed as asked", "name", left.Name, "id", left.ID, "by", c.by.Source, "reason", q.Reason)
+	return api.Removed{ID: left.ID, Name: left.Name, Voters: left.Voters, WantedVoters: left.Wanted, FailureTolerance: left.Tolerance}, nil
 }
 
-// withRequester returns the context for a Membership callback; see Asked.
-func withRequester(c *call, reason string) context.Context {
-	return context.WithValue(c.request.Context(), requesterKey{}, requester{c.source(), reason})
-}
-
-type (
-	requesterKey struct{}
-	requester    struct{ by, reason string }
-)
-
-// Asked returns the requester (such as "cli:ops") and the reason from the context that is passed to
-// a Membership callback.
-func Asked(ctx context.Context) (by, reason string) {
-	a, _ := ctx.Value(requesterKey{}).(requester)
-	return a.by, a.reason
-}
-
-func (s *Server) transferLeadership(c *call, q *api.TransferRequest) (api.TransferResult, error) {
-	leader, err := s.cfg.Members.Transfer(withRequester(c, q.Reason), q.To)
+// TransferLeadership makes the named replica the leader, or any other voter.
+func (c *Call) TransferLeadership(q *api.TransferRequest) (api.TransferResult, error) {
+	ctx, cancel := context.WithTimeout(c.request, 5*time.Second)
+	defer cancel()
+	leader, err := c.Raft.Transfer(ctx, q.To)
 	if err != nil {
-		return leader, notChanged(err).In("replica")
+		return api.TransferResult{}, notChanged(convertRefusal(err)).In("replica")
 	}
-	s.cfg.Log.Info("leadership moved as asked", "leader", leader.Name, "term", leader.Term, "by", c.source(), "reason", q.Reason)
-	return leader, nil
+	if leader.Took > 0 { // it is 0 if the replica already was the leader
+		c.lastTransfer.Store(&raftnode.Moved{Leader: leader.Name, Term: leader.Term, By: c.by.Source, Reason: q.Reason})
+	}
+	c.Log.Info("leadership moved as asked", "leader", leader.Name, "term", leader.Term, "by", c.by.Source, "reason", q.Reason)
+	return api.TransferResult{ID: leader.ID, Name: leader.Name, Term: leader.Term, Took: leader.Took.Seconds()}, nil
 }
 
-func (s *Server) initCluster(c *call, _ *endpoint.None) (api.Formed, error) {
-	cluster, err := s.cfg.Form(c.request.Context())
-	return api.Formed{Cluster: cluster}, localFailure("not formed", err)
+// LastTransfer returns the last transfer of the leadership that was requested through this replica, or nil.
+func (c *Control) LastTransfer() *raftnode.Moved { return c.lastTransfer.Load() }
+
+// InitCluster forms a cluster from the replicas that are present.
+func (c *Call) InitCluster(*endpoint.None) (api.Formed, error) {
+	cluster, err := c.Raft.Init(c.request)
+	if err != nil {
+		return api.Formed{}, &endpoint.Error{Code: endpoint.Refused, Summary: "not formed", Detail: err.Error()}
+	}
+	return api.Formed{Cluster: cluster}, nil
 }

@@ -2,79 +2,81 @@ package control
 
 import (
 	"cmp"
-	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/sharedsettings"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode"
 )
 
-// backup returns a function that writes the state, and an upper bound on the state's age, which is
-// 0 if a quorum has confirmed it.
-func (o operator) backup(ctx context.Context) (func(io.Writer) error, time.Duration, error) {
-	_, age, err := o.read(ctx) // this read brings the local state up to date with every acknowledged change
-	return o.replica.State().Write, age, err
+// Backup returns a function that writes the latest state, and an upper bound on the state's age, which is 0 if a
+// quorum has confirmed it.
+func (c *Call) Backup() (write func(io.Writer) error, age time.Duration) {
+	_, age = c.Raft.ReadLatest(c.ctx) // brings the local state up to date with every acknowledged change
+	return c.Raft.State().Write, age
 }
 
-// restore replaces the state with a backup by proposing ordinary commands, in one entry if they fit
-// (docs/decisions/0043-restore.md).
-func (o operator) restore(ctx context.Context, backup io.Reader, by, source string, dry bool) (api.Restored, error) {
+// Restore replaces the state with a backup by proposing ordinary commands, in one entry if they fit
+// (docs/decisions/0043-restore.md). The commands keep their authors.
+func (c *Call) Restore(backup io.Reader, isDryRun bool) (out api.Restored, err error) {
 	old, err := raftnode.ReadApplied(backup)
 	if err != nil {
-		return api.Restored{}, api.InvalidRequestError{Err: fmt.Errorf("not a backup: %w", err)}
+		return out, api.InvalidRequestError{Err: fmt.Errorf("not a backup: %w", err)}
 	}
-	o.replica.AskPresent(ctx) // a worker may have registered through another replica since its last report
-	now, _, err := o.read(ctx)
-	if err != nil {
-		return api.Restored{}, err
-	}
+	c.Raft.AskPresent(c.ctx) // a worker may have registered through another replica since its last report
+	now, _ := c.Raft.ReadLatest(c.ctx)
 	if err := checkBackupSupported(now, old.State); err != nil {
-		return api.Restored{}, api.InvalidRequestError{Err: err}
+		return out, api.InvalidRequestError{Err: err}
 	}
-	plan := now.PlanRestore(old.State, runningTest(now, o.replica.Members(), o.reachabilityTest(), time.Now()))
+	view := c.Observer.View() // once, because the plan asks repeatedly and needs consistent results
+	plan := now.PlanRestore(old.State, runningTest(now, c.Raft.Members(), view.IsReachable, time.Now()))
 	if plan.Refusal != "" {
-		return api.Restored{}, &api.Refused{Detail: plan.Refusal}
+		return out, endpoint.Errorf(endpoint.IncompleteRestore, "%s", plan.Refusal)
 	}
 	restored := now.PreviewAll(plan.Commands)
-	out := api.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped,
-		Diff: sharedsettings.Diff(now, restored, fsm.OrdinaryValues), Impact: o.impact(now, restored)}
-	if dry || len(out.Changes) == 0 {
+	out = api.Restored{
+		Changes:     append(append([]string{}, plan.Changes...), describeRestoredACME(plan.Commands, c.Keyring())...),
+		Skipped:     append([]string{}, plan.Skipped...),
+		Diff:        sharedsettings.Diff(now, restored, fsm.OrdinaryValues),
+		Impact:      whatif.Between(now, restored, view).Impact(),
+		Unconfirmed: []string{},
+	}
+	if isDryRun || len(out.Changes) == 0 {
 		return out, nil
 	}
 	for i := range plan.Commands {
-		c := &plan.Commands[i]
-		c.Replica = cmp.Or(c.Replica, o.name)
-		c.Source = cmp.Or(c.Source, source)
-		c.By = cmp.Or(c.By, by)
-		if c.Op == fsm.OpSettings {
-			c.Reason = cmp.Or(c.Reason, "restore")
-		}
-		rand.Read(c.ID[:])
-	}
-	for i, entry := range fsm.Parts(plan.Commands) {
-		out.Index, err = o.replica.ProposeAll(ctx, entry)
-		switch {
-		case err == nil:
-			err = checkAccepted(o.replica.State().State, entry)
-		case i > 0:
-			err = rewordedError{"the backup was restored only in part, because the cluster stopped accepting changes. Run `quorate status` for details, then restore it again", err}
-		default:
-			err = explainProposeError(err)
-		}
-		if err != nil {
-			return out, err
+		command := &plan.Commands[i]
+		command.Replica = cmp.Or(command.Replica, c.Replica)
+		command.Source = cmp.Or(command.Source, c.by.Source)
+		command.By = cmp.Or(command.By, c.by.Name)
+		if command.Op == fsm.OpSettings {
+			command.Reason = cmp.Or(command.Reason, "restore")
 		}
 	}
+	out.Index, err = c.propose(plan.Commands)
+	if err != nil {
+		return out, explainFailedRestore(err, out.Index)
+	}
+	out.Unconfirmed = c.Unconfirmed(out.Index)
 	return out, nil
+}
+
+// explainFailedRestore rewords the error of propose, whose index shows whether anything was committed.
+func explainFailedRestore(err error, index uint64) error {
+	if _, isRefused := errors.AsType[*api.Refused](err); isRefused {
+		return endpoint.Errorf(endpoint.IncompleteRestore, "the backup was restored only in part, because %v. Restore it again", err)
+	}
+	if index > 0 {
+		return endpoint.Errorf(endpoint.Unavailable, "the backup was restored only in part, because the cluster stopped accepting changes. Run `quorate status` for details, then restore it again")
+	}
+	return err
 }
 
 // checkBackupSupported returns an error if the backup has settings that some replicas do
@@ -106,15 +108,20 @@ func runningTest(s *fsm.State, members []raftnode.Member, reachable func(fsm.JVM
 	}
 }
 
-// checkAccepted returns an error if any command of an entry that s has just applied was rejected. The
-// plan of a restore has no such commands, so another change was committed after the planning.
-func checkAccepted(s *fsm.State, entry []fsm.Command) error {
-	for _, c := range entry {
-		if rejection, known := s.Rejection(c.ID); rejection != "" || !known {
-			what := strings.Join(textfmt.NonEmpty(c.Op.String(), string(c.Route), string(c.Context)), " ")
-			return &api.Refused{Detail: fmt.Sprintf("the backup was restored only in part, because the state changed at the same time (%s: %s). Restore it again",
-				what, cmp.Or(rejection, "the result is unknown"))}
+// describeRestoredACME describes the account and the certificates among the commands of a restore.
+func describeRestoredACME(cmds []fsm.Command, keyring Keyring) (lines []string) {
+	for _, c := range cmds {
+		if c.Op != fsm.OpACME {
+			continue
 		}
+		line, consequence := "+ certificate of "+c.ACME.Host, "ordered"
+		if c.ACME.Host == "" {
+			line, consequence = "+ ACME account", "registered"
+		}
+		if !keyring.Has(c.ACME.Key) {
+			line += ": its key is encrypted with another secret, so it will be " + consequence + " again"
+		}
+		lines = append(lines, line)
 	}
-	return nil
+	return lines
 }

@@ -10,11 +10,12 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 )
 
-func (s *Server) startRollout(c *call, q *api.RolloutRequest) (api.RolloutResult, error) {
+func (c *Call) StartRollout(q *api.RolloutRequest) (api.RolloutResult, error) {
 	x, err := requestedRollout(q, c.state)
 	if err != nil {
 		return api.RolloutResult{}, err
@@ -23,14 +24,9 @@ func (s *Server) startRollout(c *call, q *api.RolloutRequest) (api.RolloutResult
 	command := x.Command(fsm.RolloutStart, fsm.Figures{})
 	// Until a worker of the new version is available, failed workers must not prevent a rollout that will repair them.
 	if c.state.HasAvailableWorker(x, fsm.NewVersion, nil) {
-		command.SetFailedWorkers(s.cfg.Failed(&command))
+		command.SetFailedWorkers(c.Observer.View().FailedFor(&command))
 	}
-	if _, result := fsm.Preview(c.state, command); result.Code == fsm.OK { // a rejection is the more important reason
-		if err := cmp.Or(c.checkScope(command), checkIdleDrains(c.state, x)); err != nil {
-			return api.RolloutResult{}, err
-		}
-	}
-	return s.proposeRollout(c, q.Reason, command, api.Rollout{}, false)
+	return c.commitRollout(c.plan(whatif.RolloutStart, withReason(q.Reason, command)...), api.Rollout{})
 }
 
 // requestedRollout returns the requested rollout, with the defaults of its application.

@@ -9,27 +9,24 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/status/stateview"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
-	"github.com/quorate/quorate/internal/textfmt"
 )
 
-func (s *Server) listRollouts(c *call, _ *endpoint.None) (api.Rollouts, error) {
-	st, err := c.latestState()
-	if err != nil {
-		return api.Rollouts{}, err
-	}
+func (c *Call) ListRollouts(_ *endpoint.None) (api.Rollouts, error) {
+	st := c.State()
 	list := api.Rollouts{Rollouts: []api.Rollout{}, LiveVersions: stateview.AllLiveVersions(st)}
 	for _, x := range st.Rollouts() {
-		list.Rollouts = append(list.Rollouts, s.cfg.Rollout(st, x))
+		list.Rollouts = append(list.Rollouts, c.Observer.Rollout(st, x))
 	}
 	return list, nil
 }
 
-// changeRollout returns the handler of an action on an existing rollout.
-func (s *Server) changeRollout(action fsm.RolloutAction) handler[api.RolloutActionRequest, api.RolloutResult] {
-	return func(c *call, q *api.RolloutActionRequest) (api.RolloutResult, error) {
+// ChangeRollout returns the handler of an action on an existing rollout.
+func ChangeRollout(action fsm.RolloutAction) Handler[api.RolloutActionRequest, api.RolloutResult] {
+	return func(c *Call, q *api.RolloutActionRequest) (api.RolloutResult, error) {
 		if q.SkipJudgement && action != fsm.RolloutResume {
 			return api.RolloutResult{}, api.InvalidField("skip_judgement", "skip_judgement applies only to start and resume")
 		}
@@ -40,16 +37,18 @@ func (s *Server) changeRollout(action fsm.RolloutAction) handler[api.RolloutActi
 		if err := checkRolloutBalancer(q, c, action, x); err != nil {
 			return api.RolloutResult{}, err
 		}
-		before := s.cfg.Rollout(c.state, x)
+		before := c.Observer.Rollout(c.state, x)
 		figures := fsm.Figures{
 			New: fsm.Outcomes{Requests: before.New.Requests, Failures: before.New.Failures},
 			Old: fsm.Outcomes{Requests: before.Old.Requests, Failures: before.Old.Failures},
 		}
 		command := x.Command(action, figures)
 		command.Rollout.SkipsJudgement = q.SkipJudgement
-		command.SetFailedWorkers(s.cfg.Failed(&command))
+		command.SetFailedWorkers(c.Observer.View().FailedFor(&command))
+		change := c.plan(whatif.RolloutStep, withReason(q.Reason, command)...)
 		// A rollback ends an emergency, so nothing but the lack of an old version may delay it.
-		return s.proposeRollout(c, q.Reason, command, before, q.Force || action == fsm.RolloutRollBack)
+		change.Force = q.Force || action == fsm.RolloutRollBack
+		return c.commitRollout(change, before)
 	}
 }
 
@@ -79,13 +78,13 @@ func findRollout(q *api.RolloutActionRequest, st *fsm.State) (*fsm.Rollout, erro
 
 // checkRolloutBalancer refuses an action on x, the only rollout that q matches, if q could also mean another balancer's
 // application. Staging's pipeline would otherwise promote production.
-func checkRolloutBalancer(q *api.RolloutActionRequest, c *call, action fsm.RolloutAction, x *fsm.Rollout) error {
+func checkRolloutBalancer(q *api.RolloutActionRequest, c *Call, action fsm.RolloutAction, x *fsm.Rollout) error {
 	protectsUsers := action == fsm.RolloutPause || action == fsm.RolloutRollBack
 	id, err := resolveApplication(c.state, q.Context, "")
 	if err != nil || protectsUsers {
 		return err
 	}
-	id, balancer := appid.Resolve(c.state, id, cmp.Or(q.Balancer, c.user.balancer))
+	id, balancer := appid.Resolve(c.state, id, cmp.Or(q.Balancer, c.by.Balancer))
 	if balancer == "" && appid.Qualifier(c.state, id, x.Balancer) != "" {
 		return api.InvalidField("balancer", "%s is in several balancers, so specify one; its rollout is that of %s", id, appid.Choice(id.String(), x.Balancer))
 	}
@@ -100,36 +99,22 @@ func rolloutChoices(st *fsm.State, list []*fsm.Rollout) (choices []string) {
 	return choices
 }
 
-// proposeRollout proposes a command, and returns the rollout after it. Unless force is set, it refuses
-// a command that would make an application unavailable.
-func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before api.Rollout, force bool) (api.RolloutResult, error) {
-	if err := c.checkScope(command); err != nil {
-		return api.RolloutResult{}, err
-	}
-	command.Origin = fsm.FromOperator
-	impact := s.impactOf(c.state, command)
-	if len(impact) > 0 && !force {
-		return api.RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start, repair or release another worker first, roll back and start a rollout of one host, or add --force to promote or finish",
-			textfmt.Some(impact, 10))
-	}
-	index, err := c.propose(reason, command)
-	if e, ok := errors.AsType[*endpoint.Error](err); ok && e.Code == endpoint.Refused {
-		e.Hint = rolloutHint(c.state)
+// commitRollout commits an action, and returns the rollout after it.
+func (c *Call) commitRollout(change *whatif.Change, before api.Rollout) (api.RolloutResult, error) {
+	done, err := c.commit(change)
+	if rejection, isRejected := errors.AsType[*api.Refused](err); isRejected {
+		rejection.Hint = rolloutHint(c.state)
 	}
 	if err != nil {
 		return api.RolloutResult{}, err
 	}
-	result := api.RolloutResult{Rollout: before, Index: index, Unconfirmed: c.unconfirmed(index), Impact: impact}
-	c.startTimeout()
-	st, err := c.latestState() // this replica has applied the command, so a quorum is not needed again
-	if err != nil {
-		return result, err
-	}
+	result := api.RolloutResult{Rollout: before, Index: done.index, Unconfirmed: c.Unconfirmed(done.index), Impact: change.Impact()}
+	st, command := c.Raft.State().State, change.Commands[0]
 	isStart := command.Rollout.ID == 0
 	for _, x := range st.RolloutsAt(command.Rollout.Path) {
 		sameTarget := x.Alias == command.Rollout.Alias && x.Balancer == command.Rollout.Balancer
 		if x.ID == command.Rollout.ID || (isStart && sameTarget) {
-			result.Rollout = s.cfg.Rollout(st, x)
+			result.Rollout = c.Observer.Rollout(st, x)
 			return result, nil
 		}
 	}

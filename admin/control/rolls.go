@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/whatif"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/endpoint"
@@ -31,113 +32,56 @@ func resolveRollKey(k *api.RollKey, st *fsm.State) error {
 	return nil
 }
 
-func (s *Server) listRolls(c *call, _ *endpoint.None) (api.Rolls, error) {
-	st, err := c.latestState()
-	if err != nil {
-		return api.Rolls{}, err
-	}
+func (c *Call) ListRolls(_ *endpoint.None) (api.Rolls, error) {
+	st := c.State()
 	list := api.Rolls{Rolls: []api.Roll{}, Recorded: true}
 	for _, r := range st.Rolls() {
-		list.Rolls = append(list.Rolls, s.cfg.Roll(r))
+		list.Rolls = append(list.Rolls, c.Observer.Roll(r))
 	}
 	return list, nil
 }
 
-// startRoll stores the record of a rolling deployment.
-func (s *Server) startRoll(c *call, q *api.RollStartRequest) (api.RollResult, error) {
+// StartRoll stores the record of a rolling deployment.
+func (c *Call) StartRoll(q *api.RollStartRequest) (api.RollResult, error) {
 	if err := resolveRollKey(&q.RollKey, c.state); err != nil {
 		return api.RollResult{}, err
 	}
 	if _, err := q.Command(); err != nil {
 		return api.RollResult{}, err
 	}
-	if recordOf(q, c.state, q.Replaces).Run == 0 && !appid.Exists(c.state, q.ID()) {
+	if whatif.RollOf(c.state, fsm.Path(q.Context), q.Replaces).Run == 0 && !appid.Exists(c.state, q.ID()) {
 		return api.RollResult{}, unknownApplication(c.state, q.ID())
 	}
-	if q.ToBalancer == "" {
-		if err := checkRollBalancer(q, c.state); err != nil {
-			return api.RollResult{}, err
-		}
-	}
-	if err := c.checkRollScope(q); err != nil {
+	if err := checkRollBalancer(q, c.state); err != nil {
 		return api.RollResult{}, err
 	}
-	if q.ToBalancer != "" {
-		if err := s.checkMove(c.state, q); err != nil {
-			return api.RollResult{}, err
-		}
-	}
-	if q.DryRun {
-		_, err := previewRoll(q, c.state)
+	command, err := q.Command()
+	if err != nil {
 		return api.RollResult{}, err
 	}
-	return changeRoll(c, q)
-}
-
-// checkRollScope is checkScope for the command of q.
-func (c *call) checkRollScope(q *api.RollStartRequest) error {
-	command, err := q.Command()
-	if err != nil {
-		return err
+	change := c.plan(0, command)
+	change.DryRun = q.DryRun
+	if q.DryRun || q.ToBalancer != "" {
+		change.Kind = whatif.RollStart
 	}
-	return c.checkScope(command)
-}
-
-// previewRoll returns the state with the record of q.
-func previewRoll(q *api.RollStartRequest, st *fsm.State) (*fsm.State, error) {
-	command, err := q.Command()
-	if err != nil {
-		return nil, err
-	}
-	command.Origin = fsm.FromOperator
-	next, result := fsm.Preview(st, command)
-	if result.Code != fsm.OK {
-		return nil, endpoint.Errorf(endpoint.Refused, "%s", result.Mess)
-	}
-	return next, nil
-}
-
-// recordOf returns the record of a run at the path of q, or an empty one.
-func recordOf(q *api.RollStartRequest, st *fsm.State, run int64) *fsm.Roll {
-	for _, r := range st.Rolls() {
-		if string(r.Path) == q.Context && r.Run == run {
-			return r
-		}
-	}
-	return new(fsm.Roll)
-}
-
-// checkMove refuses a change of the balancer that would affect clients. One that has begun can always
-// continue or go back.
-func (s *Server) checkMove(st *fsm.State, q *api.RollStartRequest) error {
-	from, to := fsm.Lower(q.Balancer), fsm.Lower(q.ToBalancer)
-	if from == "" || from == to {
-		return api.InvalidField("balancer", "balancer is %q: must be the balancer that the workers leave for %q", q.Balancer, q.ToBalancer)
-	}
-	next, err := previewRoll(q, st)
-	if err != nil {
-		return err
-	}
-	earlier := recordOf(q, st, q.Replaces)
-	continuesMove := earlier.Balancer == from && earlier.ToBalancer == to
-	reversesMove := earlier.Balancer == to && earlier.ToBalancer == from
-	if continuesMove || reversesMove {
-		return nil
-	}
-	if why := s.cfg.CheckMove(next, recordOf(q, next, q.Run)); why != "" {
-		return endpoint.Errorf(endpoint.Refused, "the workers cannot move to the balancer %s: %s", to, why)
-	}
-	return nil
+	done, err := c.commit(change)
+	return api.RollResult{Index: done.index}, err
 }
 
 // checkRollBalancer sets the default of q.Balancer. It refuses workers of several balancers, unless an operator has
 // listed them or an earlier run had them.
 func checkRollBalancer(q *api.RollStartRequest, st *fsm.State) error {
+	if q.ToBalancer != "" {
+		if q.Balancer == "" || fsm.Lower(q.Balancer) == fsm.Lower(q.ToBalancer) {
+			return api.InvalidField("balancer", "balancer is %q: must be the balancer that the workers leave for %q", q.Balancer, q.ToBalancer)
+		}
+		return nil
+	}
 	r, err := q.ToRoll(q.Workers)
 	if err != nil {
 		return err
 	}
-	earlier := recordOf(q, st, q.Replaces)
+	earlier := whatif.RollOf(st, fsm.Path(q.Context), q.Replaces)
 	switch names := st.BalancersOf(r); {
 	case len(names) == 0:
 		q.Balancer = cmp.Or(q.Balancer, earlier.Balancer)
@@ -158,8 +102,8 @@ type rollRequest interface {
 	Command() (fsm.Command, error)
 }
 
-// changeRoll proposes a change to the record.
-func changeRoll[Q rollRequest](c *call, q Q) (api.RollResult, error) {
+// ChangeRoll proposes a change to the record.
+func ChangeRoll[Q rollRequest](c *Call, q Q) (api.RollResult, error) {
 	if err := resolveRollKey(q.Key(), c.state); err != nil {
 		return api.RollResult{}, err
 	}
@@ -167,6 +111,6 @@ func changeRoll[Q rollRequest](c *call, q Q) (api.RollResult, error) {
 	if err != nil {
 		return api.RollResult{}, err
 	}
-	index, err := c.propose("", command)
+	index, err := c.Commit("", command)
 	return api.RollResult{Index: index}, err
 }

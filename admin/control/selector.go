@@ -33,14 +33,11 @@ func unknownApplication(st *fsm.State, id appid.ID) *endpoint.Error {
 	return endpoint.Errorf(endpoint.NotFound, "%s", appid.DescribeUnknown(id, appid.All(st))).In("context")
 }
 
-func resolveSelector(c *call, q *api.SelectorRequest) (api.Selector, error) {
+func (c *Call) ResolveSelector(q *api.SelectorRequest) (api.Selector, error) {
 	if q.Context == "" {
 		return api.Selector{}, api.NoContextPathError(q.Context)
 	}
-	st, err := c.latestState()
-	if err != nil {
-		return api.Selector{}, err
-	}
+	st := c.State()
 	id, err := resolveApplication(st, q.Context, "")
 	if err != nil {
 		return api.Selector{}, err

@@ -17,24 +17,36 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// addStaticWorker registers or updates the static worker described by item, an element of
-// shared.workers.
-func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool, by, source string) (api.Added, error) {
-	w, err := config.LoadWorker(item)
+// AddWorker registers or updates a static worker, which the request describes like an item of shared.workers.
+func (c *Call) AddWorker(q *api.AddWorkerRequest) (out api.Added, err error) {
+	written, err := config.LoadWorker(q.Worker)
 	if err != nil {
-		return api.Added{}, sharedsettings.InvalidKeyError(err)
+		return out, sharedsettings.InvalidKeyError(err)
 	}
-	now, _, err := o.read(ctx)
+	err = c.untilNoConflict(func() (err error) {
+		out, err = c.tryAddWorker(written, q.Replace)
+		return err
+	})
 	if err != nil {
-		return api.Added{}, err
+		return out, err
 	}
-	if err := sharedsettings.CheckZone(w, now.Settings(), "zone"); err != nil {
+	w := written.Canonical("")
+	out.Trouble = c.probeWorker(c.ctx, fsm.JVMRoute(w.Name))
+	if c.needsTLS(c.ctx, w) {
+		out.Trouble = w.URL + " expects TLS: its URL must start with https://"
+	}
+	out.Unconfirmed = c.Unconfirmed(out.Index)
+	return out, nil
+}
+
+func (c *Call) tryAddWorker(written config.Worker, mayReplace bool) (api.Added, error) {
+	now := c.state
+	if err := sharedsettings.CheckZone(written, now.Settings(), "zone"); err != nil {
 		return api.Added{}, err
 	}
 	balancer := now.Settings().DefaultBalancer
-	omitsHosts := len(w.Hosts) == 0
-	w = w.Canonical(balancer)
-	out := api.Added{Route: w.Name, URL: w.URL, Contexts: w.ContextPaths(), FileDiffers: sharedsettings.FileDiffers(o.latestCfg(), w, balancer), Also: []string{}}
+	w := written.Canonical(balancer)
+	out := api.Added{Route: w.Name, URL: w.URL, Contexts: w.ContextPaths(), FileDiffers: sharedsettings.FileDiffers(c.LocalConfig(), w, balancer), Also: []string{}}
 	all := sharedsettings.StaticWorkersOf(sharedsettings.RelatedNodes(now, w), balancer)
 	is, known := all[w.Name]
 	var cookie *config.Worker // a worker in the same balancer that uses a different cookie
@@ -52,40 +64,30 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 	}
 	switch {
 	case known && sharedsettings.SameWorker(is, w):
-	case known && !replace:
+		return out, nil
+	case known && !mayReplace:
 		refusal := endpoint.Errorf(endpoint.Refused, "%s already exists with the URL %s", w.Name, is.URL).In("name")
 		refusal.Hint = "To change it, use --replace (API: ?replace=true)"
 		return out, refusal
 	case cookie != nil:
 		return out, &api.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.AffinityCookie, cookie.Name)}
-	default:
-		if err := o.checkConflicts(ctx, now, w); err != nil {
-			return out, err
-		}
-		commands := sharedsettings.RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))
-		if omitsHosts {
-			if err := whatif.CheckCatchAll(now, w, commands); err != nil {
-				return out, err
-			}
-		}
-		out.Index, err = o.proposeAtomically(ctx, now, commands, by, source, false)
-		if err != nil {
-			return out, err
-		}
-		out.Replaced = known
-		out.Warnings = whatif.CatchAllWarnings(now, commands)
-		out.Warnings = append(out.Warnings, whatif.IgnoredHostsWarnings(now, commands)...)
 	}
-	out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name))
-	if o.needsTLS(ctx, w) {
-		out.Trouble = w.URL + " expects TLS: its URL must start with https://"
+	if err := c.checkConflicts(c.ctx, now, w); err != nil {
+		return out, err
 	}
-	return out, nil
+	change := c.plan(whatif.AddWorker, sharedsettings.RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))...)
+	change.Workers = []config.Worker{written}
+	now.Guard(&change.Commands[0])
+	done, err := c.commit(change)
+	out.Index = done.index
+	out.Warnings = done.Warnings
+	out.Replaced = known
+	return out, err
 }
 
 // checkConflicts returns an error if the name or address of w belongs to an MCMP worker, or if the
 // address belongs to a replica.
-func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.Worker) error {
+func (c *Call) checkConflicts(ctx context.Context, now *fsm.State, w config.Worker) error {
 	scheme, host, port := w.Address()
 	for _, n := range now.Nodes() {
 		if n.Removed != 0 || n.Config.Fixed {
@@ -100,11 +102,11 @@ func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.W
 		}
 	}
 	if w.IsTCP() {
-		return checkNotListener(w, o.replica.Members())
+		return checkNotListener(w, c.Raft.Members())
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	if err := o.proxy.CheckAddress(ctx, scheme, host, port); health.IsReplica(err) {
+	if err := c.Prober.CheckAddress(ctx, scheme, host, port); health.IsReplica(err) {
 		return &api.Refused{Detail: err.Error()}
 	}
 	return nil
@@ -124,24 +126,24 @@ func checkNotListener(w config.Worker, members []raftnode.Member) error {
 }
 
 // probeWorker returns why this replica cannot reach a worker, or "" if it can.
-func (o operator) probeWorker(ctx context.Context, r fsm.JVMRoute) string {
+func (c *Call) probeWorker(ctx context.Context, r fsm.JVMRoute) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	o.proxy.Verify(ctx, r)
-	_ = o.proxy.Check(ctx, r) // ignore the error; Reachable reports the result below
-	if ok, err := o.proxy.Reachable(r); !ok && err != nil {
-		return o.name + " cannot reach it: " + health.Cause(err)
+	c.Prober.Verify(ctx, r)
+	_ = c.Prober.Check(ctx, r) // ignore the error; Reachable reports the result below
+	if ok, err := c.Prober.Reachable(r); !ok && err != nil {
+		return c.Replica + " cannot reach it: " + health.Cause(err)
 	}
 	if ctx.Err() != nil {
-		return o.name + " cannot reach it: it accepted a connection, but did not respond in time"
+		return c.Replica + " cannot reach it: it accepted a connection, but did not respond in time"
 	}
 	return ""
 }
 
 // needsTLS reports whether a worker expects TLS although its URL has the scheme http.
-func (o operator) needsTLS(ctx context.Context, w config.Worker) bool {
+func (c *Call) needsTLS(ctx context.Context, w config.Worker) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	scheme, host, port := w.Address()
-	return scheme == "http" && o.proxy.NeedsTLS(ctx, host, port)
+	return scheme == "http" && c.Prober.NeedsTLS(ctx, host, port)
 }

@@ -9,14 +9,12 @@ import (
 	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/raftnode"
 )
 
-// getWorkerReadiness reports a worker that is not registered as not ready.
-func (s *Server) getWorkerReadiness(c *call, q *api.ReadinessRequest) (api.Readiness, error) {
-	state, err := c.latestState()
-	if err != nil {
-		return api.Readiness{}, err
-	}
+// GetWorkerReadiness reports a worker that is not registered as not ready.
+func (c *Call) GetWorkerReadiness(q *api.ReadinessRequest) (api.Readiness, error) {
+	state := c.State()
 	id, err := resolveApplication(state, q.Context, q.Alias)
 	if err != nil {
 		return api.Readiness{}, err
@@ -26,13 +24,14 @@ func (s *Server) getWorkerReadiness(c *call, q *api.ReadinessRequest) (api.Readi
 	if id.Path == "" {
 		id.Host = ""
 	}
-	result := s.cfg.Readiness(c.request.Context(), route, id, q.IfReleased)
-	result.Losing = stateview.LosingVersionsOf(state, route)
+	waiting, silent := c.Raft.AskReady(c.request, raftnode.ReadinessQuery{Route: route, Context: id.Path, Host: id.Host, IfReleased: q.IfReleased})
+	result := api.Readiness{Route: string(route), Context: string(id.Path), Ready: len(waiting) == 0, Waiting: waiting,
+		Silent: append([]string{}, silent...), Losing: stateview.LosingVersionsOf(state, route)}
 	mayProbe := !result.Ready && !q.IfReleased
 	if mayProbe && hasOnlyContextHolds(state.Node(route)) {
-		ctx, cancel := context.WithTimeout(c.request.Context(), probeTimeout)
+		ctx, cancel := context.WithTimeout(c.request, probeTimeout)
 		defer cancel()
-		result.Responds = new(s.cfg.Responds(ctx, route))
+		result.Responds = new(c.Prober.Responds(ctx, route))
 	}
 	return result, nil
 }

@@ -5,16 +5,24 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-func (s *Server) removeWorker(c *call, q *api.RemoveWorkerRequest) (api.Dropped, error) {
+// RemoveWorker removes a worker, which registers again if it is running.
+func (c *Call) RemoveWorker(q *api.RemoveWorkerRequest) (api.Dropped, error) {
 	route := resolveRoute(c.state, q.Route)
 	if err := checkWorker(c.state, route, false); err != nil {
 		return api.Dropped{}, err
 	}
-	command := fsm.Command{Op: fsm.OpDrop, Route: route}
-	impact := s.impactOf(c.state, command)
-	if q.DryRun {
-		return api.Dropped{Route: string(route), Unconfirmed: []string{}, Impact: impact, Unserved: s.unservedWithout(string(route), "", "")}, nil
+	command := fsm.Command{Op: fsm.OpDrop, Route: route, Reason: q.Reason}
+	if !c.Observer.View().IsReachable(route) {
+		command.MarkUnreachable() // removing a failed worker does not end the outage of its applications
 	}
-	index, err := c.propose(q.Reason, command)
-	return api.Dropped{Index: index, Impact: impact, Route: string(route), Unconfirmed: c.unconfirmed(index)}, err
+	change := c.plan(0, command)
+	change.DryRun = q.DryRun
+	out := api.Dropped{Route: string(route), Impact: change.Impact()} // first, because the view lacks a removed worker
+	if q.DryRun {
+		out.Unserved = c.UnservedWithout(string(route), "", "")
+	}
+	done, err := c.commit(change)
+	out.Index = done.index
+	out.Unconfirmed = c.Unconfirmed(done.index)
+	return out, err
 }

@@ -2,14 +2,14 @@ package manager
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/managerview"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -37,63 +37,28 @@ func roleFor(command string) string {
 	return "drain"
 }
 
-// maxConcurrentProposals is the number of commands from one request that are proposed concurrently,
-// which lets the leader batch them into few log entries.
-const maxConcurrentProposals = 16
-
 // execute proposes the commands that the query requests.
 //
 // They count as operator commands (docs/decisions/0008-operators-intent.md): DISABLE drains, STOP
 // holds and ENABLE releases, and the worker's own messages cannot override them. REMOVE removes a
 // worker, which re-registers if it is still running.
-func (m *manager) execute(ctx context.Context, who string, q query) *managerError {
+func (m *manager) execute(ctx context.Context, by control.Caller, q parameters) *managerError {
 	if !m.AllowCmd {
 		return syntaxError("%s is not allowed: admin.manager.allow_cmd is false", q.command())
 	}
-	st, age, err := m.Read(ctx)
-	if err == nil && age > 0 { // a stale state could show that there is nothing to do
-		err = errors.New("no quorum has confirmed the state of this replica, so nothing was changed")
-	}
-	if err == nil && st.Schema() < fsm.MinSchema {
-		st, err = m.s.cfg.Operate.AwaitRaise(ctx)
-	}
+	call, err := m.Control.Begin(ctx, by, endpoint.Spec{Method: http.MethodPost})
 	if err != nil {
 		return memError("%v", err)
 	}
-	commands, refused := m.s.planCommands(st, q)
+	commands, refused := planCommands(call.State(), q)
 	if refused != nil {
 		return refused
 	}
-	failed := make([]*managerError, len(commands))
-	var g errgroup.Group
-	g.SetLimit(maxConcurrentProposals)
-	for i, c := range commands {
-		c.Origin = fsm.FromOperator
-		c.Replica = m.Replica
-		c.Source = managerSource(who)
-		c.By = who
-		c.Reason = "manager page"
-		g.Go(func() error {
-			switch res, err := m.Propose(ctx, c); {
-			case err != nil:
-				failed[i] = memError("%v", err)
-			case res.Code != fsm.OK:
-				failed[i] = memError("%s", res.Mess)
-			}
-			return nil
-		})
-	}
-	g.Wait()
-	for _, f := range failed {
-		if f != nil {
-			return f
-		}
+	if _, err := call.Commit("manager page", commands...); err != nil {
+		return memError("%v", err)
 	}
 	return nil
 }
-
-// managerSource returns the source that the history records for a command from the manager page.
-func managerSource(who string) string { return "manager:" + who }
 
 // operations maps the commands of the manager page to their operations.
 var operations = map[string]fsm.Op{
@@ -104,7 +69,7 @@ var operations = map[string]fsm.Op{
 }
 
 // planCommands translates a query into commands. It has no side effects.
-func (s *Server) planCommands(st *fsm.State, q query) ([]fsm.Command, *managerError) {
+func planCommands(st *fsm.State, q parameters) ([]fsm.Command, *managerError) {
 	op, ok := operations[q.command()]
 	if !ok {
 		return nil, syntaxError("Command %q is not supported", q.command())
@@ -115,15 +80,15 @@ func (s *Server) planCommands(st *fsm.State, q query) ([]fsm.Command, *managerEr
 		if refused != nil {
 			return nil, refused
 		}
-		return s.workerCommands(st, n.Route, op), nil
+		return control.WorkerCommands(st, n.Route, op), nil
 	case "DOMAIN":
-		return s.domainCommands(st, q, op)
+		return domainCommands(st, q, op)
 	}
 	return contextCommands(st, q, op)
 }
 
 // queriedNode returns the node that the JVMRoute parameter specifies.
-func queriedNode(st *fsm.State, q query) (*fsm.Node, *managerError) {
+func queriedNode(st *fsm.State, q parameters) (*fsm.Node, *managerError) {
 	r := q["jvmroute"]
 	switch {
 	case r == "":
@@ -139,7 +104,7 @@ func queriedNode(st *fsm.State, q query) (*fsm.Node, *managerError) {
 
 // domainCommands returns the commands for every node of an LBGroup. An empty name selects the nodes
 // without an LBGroup.
-func (s *Server) domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerError) {
+func domainCommands(st *fsm.State, q parameters, op fsm.Op) ([]fsm.Command, *managerError) {
 	name, given := q["domain"]
 	switch {
 	case !given:
@@ -150,7 +115,7 @@ func (s *Server) domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Comman
 	var out []fsm.Command
 	for _, n := range st.Nodes() {
 		if n.Removed == 0 && n.Config.Domain == name {
-			out = append(out, s.workerCommands(st, n.Route, op)...)
+			out = append(out, control.WorkerCommands(st, n.Route, op)...)
 		}
 	}
 	if out == nil {
@@ -159,30 +124,8 @@ func (s *Server) domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Comman
 	return out, nil
 }
 
-// workerCommands returns the commands that apply op to an entire worker. A release also releases the
-// worker's contexts, as enabling a node does in httpd.
-func (s *Server) workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
-	out := []fsm.Command{{Op: op, Route: r}}
-	if op != fsm.OpRelease {
-		return out
-	}
-	return append(out, contextReleases(st, r)...)
-}
-
-// contextReleases returns the commands that end the drains and holds of a worker's applications.
-func contextReleases(st *fsm.State, r fsm.JVMRoute) (commands []fsm.Command) {
-	intent := st.Intent(r)
-	if intent == nil {
-		return nil
-	}
-	for _, h := range intent.Contexts { // sorted by path
-		commands = append(commands, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: r, Context: h.Path})
-	}
-	return slices.CompactFunc(commands, func(a, b fsm.Command) bool { return a.Context == b.Context })
-}
-
 // contextCommands returns the commands for contexts of one virtual host.
-func contextCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerError) {
+func contextCommands(st *fsm.State, q parameters, op fsm.Op) ([]fsm.Command, *managerError) {
 	n, refused := queriedNode(st, q)
 	if refused != nil {
 		return nil, refused

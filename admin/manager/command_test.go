@@ -1,28 +1,27 @@
 package manager
 
 import (
-	"context"
-	"errors"
 	"html"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 // The commands run in sequence against one state. Each step lists the context statuses that differ
 // from the initial ones.
 func TestManagerCommandsChangeStatuses(t *testing.T) {
-	f := newFakeCluster(t)
-	url := f.startManager(t, nil)
+	f := apitest.NewCluster(t)
+	url := startManager(t, f, nil)
 	no := fetchNonce(t, url)
 	const start = "app-1 default-host /api ENABLED\napp-1 default-host /shop ENABLED\n" +
 		"app-1 admin.example.com / ENABLED\napp-1 admin.example.com /shop ENABLED\n" +
 		"app-2 default-host /api DISABLED\napp-2 default-host /shop ENABLED\n" +
 		"app-3 default-host /api ENABLED\napp-3 default-host /shop ENABLED\n"
-	if got := f.contextStatuses(); got != start {
+	if got := contextStatuses(f); got != start {
 		t.Fatalf("at the start:\n%s", got)
 	}
 	app1 := func(status string) []string {
@@ -54,9 +53,9 @@ func TestManagerCommandsChangeStatuses(t *testing.T) {
 		{"Cmd=ENABLE-APP&Range=NODE&JVMRoute=app-1", nil}, // also releases the contexts
 		{"Cmd=ENABLE-APP&Range=CONTEXT&JVMRoute=app-1&Alias=default-host&Context=/shop", nil},
 	} {
-		a := get(t, url+"?nonce="+no+"&"+c.query)
-		if a.code != 200 || a.header.Get("Mess") != "" {
-			t.Fatalf("%s: %d %s", c.query, a.code, a.header.Get("Mess"))
+		a := apitest.Get(t, url+"?nonce="+no+"&"+c.query)
+		if a.Code != 200 || a.Header.Get("Mess") != "" {
+			t.Fatalf("%s: %d %s", c.query, a.Code, a.Header.Get("Mess"))
 		}
 		want := start
 		for _, line := range c.want {
@@ -68,28 +67,28 @@ func TestManagerCommandsChangeStatuses(t *testing.T) {
 			end := i + strings.Index(want[i:], "\n")
 			want = want[:i] + line + want[end:]
 		}
-		got := f.contextStatuses()
+		got := contextStatuses(f)
 		if got != want {
 			t.Fatalf("after %s:\n%s\nwant:\n%s", c.query, got, want)
 		}
 		for line := range strings.Lines(got) {
 			fields := strings.Fields(line)
-			if !strings.Contains(a.body, fields[2]+", Status: "+fields[3]+" Request: 3 <") {
+			if !strings.Contains(a.Body, fields[2]+", Status: "+fields[3]+" Request: 3 <") {
 				t.Errorf("after %s the page does not show %s", c.query, line)
 			}
 		}
 	}
 
 	for _, query := range []string{"Cmd=REMOVE-APP&JVMRoute=app-1&Alias=admin.example.com&Context=/", "Cmd=REMOVE-APP&Range=NODE&JVMRoute=app-3"} {
-		if a := get(t, url+"?nonce="+no+"&"+query); a.header.Get("Mess") != "" {
-			t.Fatalf("%s: %s", query, a.header.Get("Mess"))
+		if a := apitest.Get(t, url+"?nonce="+no+"&"+query); a.Header.Get("Mess") != "" {
+			t.Fatalf("%s: %s", query, a.Header.Get("Mess"))
 		}
 	}
 	want := strings.Replace(start[:strings.Index(start, "app-3")], "app-1 admin.example.com / ENABLED\n", "", 1)
-	if got := f.contextStatuses(); got != want {
+	if got := contextStatuses(f); got != want {
 		t.Errorf("after the removals:\n%s", got)
 	}
-	for _, c := range f.commands() {
+	for _, c := range f.Commands() {
 		if c.Origin != fsm.FromOperator || c.Source != "manager:127.0.0.1" || c.By != "127.0.0.1" {
 			t.Errorf("not an operator's: %+v", c)
 		}
@@ -97,11 +96,11 @@ func TestManagerCommandsChangeStatuses(t *testing.T) {
 }
 
 func TestManagerRejectsInvalidCommands(t *testing.T) {
-	f := newFakeCluster(t)
-	f.mustApply(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-3", By: "ops"})
-	url := f.startManager(t, nil)
+	f := apitest.NewCluster(t)
+	f.MustApply(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "app-3", By: "ops"})
+	url := startManager(t, f, nil)
 	no := fetchNonce(t, url)
-	before := f.contextStatuses()
+	before := contextStatuses(f)
 	for query, mess := range map[string]string{
 		"Cmd=CONFIG&JVMRoute=app-1":                                          `SYNTAX: Command "CONFIG" is not supported`,
 		"Cmd=STATUS&Range=NODE&JVMRoute=app-1&Load=0":                        `SYNTAX: Command "STATUS" is not supported`,
@@ -122,13 +121,13 @@ func TestManagerRejectsInvalidCommands(t *testing.T) {
 		"Cmd=ENABLE-APP&JVMRoute=app-3&Alias=localhost&Context=/shop":        `MEM: Can't enable context "/shop" individually: the entire node "app-3" was put on hold by ops; use Enable Contexts on the node`,
 		"Cmd=%3Cscript%3E&Range=NODE&JVMRoute=%3Cscript%3Ealert(1)%3Cscript": `SYNTAX: Command "<SCRIPT>" is not supported`,
 	} {
-		a := get(t, url+"?nonce="+no+"&"+query)
+		a := apitest.Get(t, url+"?nonce="+no+"&"+query)
 		kind, _, _ := strings.Cut(mess, ":")
-		if a.code != 200 || a.header.Get("Mess") != mess || a.header.Get("Type") != kind || a.header.Get("Version") != "0.2.1" {
-			t.Errorf("%s: %d %q, want %q", query, a.code, a.header.Get("Mess"), mess)
+		if a.Code != 200 || a.Header.Get("Mess") != mess || a.Header.Get("Type") != kind || a.Header.Get("Version") != "0.2.1" {
+			t.Errorf("%s: %d %q, want %q", query, a.Code, a.Header.Get("Mess"), mess)
 		}
-		if !strings.Contains(a.body, "<h2>Command failed</h2>\n<p>"+html.EscapeString(mess)) || !strings.Contains(a.body, `<a href="/mod_cluster-manager?nonce=`+no+`">Continue</a>`) {
-			t.Errorf("%s: the page does not say so:\n%s", query, a.body)
+		if !strings.Contains(a.Body, "<h2>Command failed</h2>\n<p>"+html.EscapeString(mess)) || !strings.Contains(a.Body, `<a href="/mod_cluster-manager?nonce=`+no+`">Continue</a>`) {
+			t.Errorf("%s: the page does not say so:\n%s", query, a.Body)
 		}
 	}
 	for query, why := range map[string]string{
@@ -139,44 +138,35 @@ func TestManagerRejectsInvalidCommands(t *testing.T) {
 		"JVMRoute=%":            "cannot decode query parameter",
 		"nonce=" + no + "&x=%4": "cannot decode query parameter",
 	} {
-		if a := get(t, url+"?"+query); a.code != 400 || !strings.Contains(a.body, why) || !strings.Contains(a.body, "Continue") {
-			t.Errorf("%s: %d %s", query, a.code, a.body)
+		if a := apitest.Get(t, url+"?"+query); a.Code != 400 || !strings.Contains(a.Body, why) || !strings.Contains(a.Body, "Continue") {
+			t.Errorf("%s: %d %s", query, a.Code, a.Body)
 		}
 	}
-	if after := f.contextStatuses(); after != before {
+	if after := contextStatuses(f); after != before {
 		t.Errorf("changed:\n%s", after)
 	}
 
-	off := f.startManager(t, func(c *Config) { c.Manager.AllowCmd = false })
-	a := get(t, off+"?nonce="+fetchNonce(t, off)+"&Cmd=STOP-APP&Range=NODE&JVMRoute=app-1")
-	if a.header.Get("Mess") != "SYNTAX: STOP-APP is not allowed: admin.manager.allow_cmd is false" {
-		t.Errorf("without allow_cmd: %d %q", a.code, a.header.Get("Mess"))
+	off := startManager(t, f, func(c *testConfig) { c.Manager.AllowCmd = false })
+	a := apitest.Get(t, off+"?nonce="+fetchNonce(t, off)+"&Cmd=STOP-APP&Range=NODE&JVMRoute=app-1")
+	if a.Header.Get("Mess") != "SYNTAX: STOP-APP is not allowed: admin.manager.allow_cmd is false" {
+		t.Errorf("without allow_cmd: %d %q", a.Code, a.Header.Get("Mess"))
 	}
-	if page := get(t, off).body; strings.Contains(page, "-APP") {
+	if page := apitest.Get(t, off).Body; strings.Contains(page, "-APP") {
 		t.Error("without allow_cmd there are links that change something")
 	}
 }
 
 func TestManagerCommandNeedsAConfirmedState(t *testing.T) {
-	const noQuorum = "no quorum has confirmed the state of this replica, so nothing was changed"
-	for want, err := range map[string]error{noQuorum: nil, "stopping": errors.New("stopping")} {
-		f := newFakeCluster(t)
-		cfg := f.managerConfig()
-		cfg.Read = func(context.Context) (*fsm.State, time.Duration, error) { return f.state(), time.Second, err }
-		m := manager{Manager: *cfg}
-		wantEqual(t, "the error", m.execute(t.Context(), "ops", query{}), memError("%s", want))
-	}
+	a := newManagerAPI(t, nil)
+	a.Cluster.ReadError = raftnode.ErrNoLeader
+	r := a.Call("GET "+admin.ManagerPath+"?Cmd=STOP-APP&Range=NODE&JVMRoute=app-1", "")
+	apitest.WantContains(t, r.Header().Get("Mess"), "MEM: the cluster has no leader")
+	apitest.WantEqual(t, "the proposed commands", len(r.Commands), 0)
 }
 
-func TestManagerCommandWaitsForTheAutomaticRaise(t *testing.T) {
-	const obstacle = "lb3 is not running"
-	f := newClusterAt(t, fsm.MinSchema-1)
-	a := f.openAPI(t, func(c *Config) {
-		c.Manager = f.managerConfig()
-		c.Manager.CheckNonce = false
-		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &api.Refused{Detail: obstacle} }
-	})
-	r := a.call("GET "+ManagerPath+"?Cmd=STOP-APP&Range=NODE&JVMRoute=app-1", "")
-	wantEqual(t, "the message", r.Header().Get("Mess"), "MEM: "+obstacle)
-	wantEqual(t, "the proposed commands", len(f.commands()), 0)
+func TestManagerCannotEndAHoldOnAllWorkers(t *testing.T) {
+	a := newManagerAPI(t, nil)
+	a.Call("POST /api/v1/contexts/hold", `{"context": "/api"}`).WantStatus(200)
+	r := a.Call("GET "+admin.ManagerPath+"?Cmd=ENABLE-APP&JVMRoute=app-1&Alias=localhost&Context=/api", "")
+	apitest.WantContains(t, r.Header().Get("Mess"), "quorate release --context /api")
 }

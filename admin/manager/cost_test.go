@@ -5,6 +5,8 @@ import (
 	"io"
 	"testing"
 
+	"github.com/quorate/quorate/admin/control"
+	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -12,8 +14,8 @@ import (
 func TestManagerCostIsLinearInWorkers(t *testing.T) {
 	const few, times = 100, 8
 	asked := 0
-	m := newManager(&Server{}, Manager{AllowCmd: true,
-		Seen:     func(n *fsm.Node) Seen { asked++; return Seen{Node: n, Status: "up"} },
+	m := newManager(Config{Control: new(control.Control), AllowCmd: true,
+		Seen:     func(n *fsm.Node) query.Seen { asked++; return query.Seen{Node: n, Status: "up"} },
 		Requests: func(fsm.JVMRoute, int, fsm.Path) int64 { return 0 },
 	})
 	allocations := func(n int) float64 {

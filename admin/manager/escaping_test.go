@@ -9,6 +9,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/control"
+	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -30,7 +33,7 @@ func pageStructure(t interface{ Fatalf(string, ...any) }, text string) (elements
 			name := e.Name.Local
 			for _, a := range e.Attr {
 				name += " " + a.Name.Local
-				if a.Name.Local == "href" && !strings.HasPrefix(a.Value, ManagerPath+"?nonce=NONCE") {
+				if a.Name.Local == "href" && !strings.HasPrefix(a.Value, admin.ManagerPath+"?nonce=NONCE") {
 					t.Fatalf("link to %q", a.Value)
 				}
 			}
@@ -45,8 +48,8 @@ func renderWithNames(t interface{ Fatalf(string, ...any) }, s string) string {
 	n.Config = fsm.NodeConfig{Balancer: s, Domain: s, Type: s, Host: s}
 	n.VHosts = []fsm.VHost{{ID: 1, Aliases: []string{s, s}, Contexts: []fsm.Context{
 		{Path: fsm.Path(s), Status: fsm.Stopped, Hold: fsm.Hold{Mode: fsm.HoldAll, By: s}}}}}
-	m := newManager(&Server{}, Manager{AllowCmd: true, CheckNonce: true,
-		Seen:     func(n *fsm.Node) Seen { return Seen{Node: n, Status: "draining", Why: s} },
+	m := newManager(Config{Control: new(control.Control), AllowCmd: true, CheckNonce: true,
+		Seen:     func(n *fsm.Node) query.Seen { return query.Seen{Node: n, Status: "draining", Why: s} },
 		Requests: func(fsm.JVMRoute, int, fsm.Path) int64 { return 0 },
 	})
 	m.nonce = "NONCE"
@@ -135,7 +138,7 @@ func FuzzManagerQuery(f *testing.F) {
 					t.Fatalf("%q keeps the name %q", raw, name)
 				}
 			}
-			new(Server).planCommands(fsm.New(), q)
+			planCommands(fsm.New(), q)
 		}
 		q, err := parseQuery(m.linkTo("JVMRoute", value, "Context", value)[1:])
 		if err != nil || q["nonce"] != "N" || q["jvmroute"] != value || q["context"] != value || len(q) != 3 {

@@ -1,8 +1,8 @@
+// Package manager serves the httpd-compatible manager page on the admin port. Package admin handles authorization.
 package manager
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -15,30 +15,37 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control"
+	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/fsm"
 )
 
-// Manager configures the httpd-compatible manager page. All callbacks are required and must be safe
-// for concurrent use.
-type Manager struct {
-	CheckNonce bool // ignore query parameters unless they include the page's nonce
-	AllowCmd   bool // show and execute the links that change state
+// Config configures the page. All callbacks are required and must be safe for concurrent use.
+type Config struct {
+	CheckNonce bool   // ignore query parameters unless they include the page's nonce
+	AllowCmd   bool   // show and execute the links that change state
+	Version    string // shown in the heading as quorate/VERSION
+	Control    *control.Control
 
-	Replica string // name of this replica
-	Version string // shown in the heading as quorate/VERSION
-
-	// Read returns the latest state. Without a quorum it returns the local state and an upper bound
-	// on its age.
-	Read func(ctx context.Context) (*fsm.State, time.Duration, error)
 	// Show returns the reply to INFO or DUMP, with the effective status of each context.
 	Show func(ctx context.Context, what string, asXML bool) Shown
 	// Seen returns this replica's runtime information about a node.
-	Seen func(n *fsm.Node) Seen
+	Seen func(n *fsm.Node) query.Seen
 	// Requests counts the requests in flight for a context on this replica.
 	Requests func(r fsm.JVMRoute, vhost int, p fsm.Path) int64
-	// Propose appends a command to the Raft log and returns once this replica has applied it.
-	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, error)
+}
+
+// Pages returns all handlers, keyed by ServeMux pattern. The caller must ensure that clients have the view role. A
+// command in the query requires a higher role; see roleFor.
+func Pages(c Config) map[string]http.Handler {
+	m, all := newManager(c), map[string]http.Handler{}
+	for _, path := range managerPaths {
+		all["GET "+path] = m.at(path)
+		all["GET "+path+"/{$}"] = m.at(path + "/")
+	}
+	return all
 }
 
 // Shown is the reply to INFO or DUMP.
@@ -51,44 +58,28 @@ type Shown struct {
 	Write func(io.Writer)
 }
 
-// Seen is a replica's runtime information about a node, which is not part of the replicated state.
-type Seen struct {
-	Node        *fsm.Node // the node record used for routing; can differ from the replicated one while there is no leader
-	OK          bool      // the node is reachable and in service
-	Status, Why string    // same meaning as Worker.Status and Worker.Why
-	Elected     int64
-	Read        int64 // bytes received from the node
-	Transferred int64 // bytes sent to the node
-	Connected   int64 // requests in flight
-}
-
-// ManagerPath is the URL path of the manager page.
-const ManagerPath = "/mod_cluster-manager"
-
 // managerPaths holds both spellings of the manager page's path that appear in the httpd
 // documentation.
-var managerPaths = [...]string{ManagerPath, "/mod_cluster_manager"}
+var managerPaths = [...]string{admin.ManagerPath, "/mod_cluster_manager"}
 
 //go:embed manager.html
 var managerHTML string
 
 // manager serves the manager page.
 type manager struct {
-	Manager
-	s         *Server
+	Config
 	nonce     string // constant for the lifetime of the process
 	page      *template.Template
 	path      string        // the URL path in links
 	renderSem chan struct{} // semaphore held while a response is rendered; see manager.stream
 }
 
-func newManager(s *Server, c Manager) *manager {
+func newManager(c Config) *manager {
 	var id [16]byte
 	rand.Read(id[:])
 	return &manager{
-		Manager:   c,
-		s:         s,
-		path:      ManagerPath,
+		Config:    c,
+		path:      admin.ManagerPath,
 		renderSem: make(chan struct{}, 1),
 		nonce:     fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),
 		page:      template.Must(template.New("page").Funcs(template.FuncMap{"readable": escapeInvisible, "href": hrefAttribute}).Parse(managerHTML)),
@@ -119,7 +110,7 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				"The link is from another site, another replica, or from before this replica's restart. Continue, and use the link on the current page.")
 			return
 		}
-		q = query{}
+		q = parameters{}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), api.CommandTimeout)
 	defer cancel()
@@ -130,13 +121,14 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.serveInfo(ctx, w, what, strings.Contains(r.Header.Get("Accept"), "text/xml"))
 		return
 	case what != "": // also for HEAD, because scripts use curl -I
-		user, err := m.authorize(w, r, permission{role: roleFor(what)})
+		user, err := admin.Authorize(w, r, roleFor(what))
 		if err != nil {
 			m.refuse(w, r, err)
 			return
 		}
-		if err := m.execute(ctx, user.name, q); err != nil {
-			m.s.cfg.Log.WarnContext(ctx, "message refused", "source", managerSource(user.name), "command", what, "type", err.kind, "error", err)
+		user.Source = "manager:" + user.Name
+		if err := m.execute(ctx, user, q); err != nil {
+			m.Control.Log.WarnContext(ctx, "message refused", "source", user.Source, "command", what, "type", err.kind, "error", err)
 			w.Header().Set("Version", "0.2.1")
 			w.Header().Set("Type", err.kind)
 			w.Header().Set("Mess", err.Error())
@@ -149,7 +141,8 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	m.setRefresh(w, q)
-	m.forRole(callerOf(r).role).serveNodes(ctx, w)
+	_, role := admin.UserOf(r)
+	m.forRole(role).serveNodes(ctx, w)
 }
 
 // forRole returns the same page, without the links to commands if the role may not use them.
@@ -162,7 +155,7 @@ func (m *manager) forRole(role string) *manager {
 // refuse responds to a command for which the role is too low.
 func (m *manager) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	if !isBrowser(r) {
-		writeError(w, err)
+		admin.WriteError(w, err)
 		return
 	}
 	w.Header().Del("WWW-Authenticate") // the token is valid, and a prompt would hide the reason
@@ -187,21 +180,6 @@ func (m *manager) setSecurityHeaders(h http.Header) {
 	h.Set("Cache-Control", "no-store")
 }
 
-// authorize is the authorizer of the manager page. Its commands are GET requests, so without tokens the Host header
-// is always checked.
-func (m *manager) authorize(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
-	if m.s.tokens.Load() == nil {
-		role, err := m.s.roleWithoutToken(r, need)
-		return caller{name: remoteHost(r), role: role}, cmp.Or(err, m.s.checkHost(r))
-	}
-	w.Header().Set("WWW-Authenticate", basicChallenge)
-	c, err := m.s.authorizeToken(w, r, need)
-	if err == nil {
-		w.Header().Del("WWW-Authenticate")
-	}
-	return c, err
-}
-
 // isCrossSite reports whether a link or image on another site triggered the request. Such a request
 // must not change anything, even if check_nonce is off.
 func isCrossSite(r *http.Request) bool {
@@ -211,7 +189,7 @@ func isCrossSite(r *http.Request) bool {
 
 // setRefresh sets the Refresh header from the "refresh" parameter. The refresh URL omits the
 // command, which would otherwise run again on every reload.
-func (m *manager) setRefresh(w http.ResponseWriter, q query) {
+func (m *manager) setRefresh(w http.ResponseWriter, q parameters) {
 	text, ok := q["refresh"]
 	if !ok {
 		return
@@ -243,23 +221,19 @@ func (m *manager) serveInfo(ctx context.Context, w http.ResponseWriter, what str
 func (m *manager) serveError(w http.ResponseWriter, code int, title, mess string) {
 	var b bytes.Buffer
 	if err := m.render(&b, page{Failed: title, Mess: mess, Continue: m.linkTo()}); err != nil {
-		m.s.cfg.Log.Error("failed to render the manager page", "error", err)
+		m.Control.Log.Error("failed to render the manager page", "error", err)
 	}
 	writeBody(w, code, htmlType, b.Bytes())
 }
 
 func (m *manager) serveNodes(ctx context.Context, w http.ResponseWriter) {
-	st, age, err := m.Read(ctx)
-	if err != nil {
-		m.serveError(w, http.StatusServiceUnavailable, "Service unavailable", err.Error())
-		return
-	}
+	st, age := m.Control.Raft.ReadLatest(ctx)
 	if age > 0 {
 		w.Header().Set("Age", strconv.Itoa(int(age.Seconds())))
 	}
 	m.stream(ctx, w, htmlType, func(out io.Writer) {
 		if err := m.render(out, m.buildPage(st, age)); err != nil {
-			m.s.cfg.Log.DebugContext(ctx, "failed to send the manager page", "error", err)
+			m.Control.Log.DebugContext(ctx, "failed to send the manager page", "error", err)
 		}
 	})
 }
@@ -267,7 +241,7 @@ func (m *manager) serveNodes(ctx context.Context, w http.ResponseWriter) {
 const htmlType = "text/html; charset=utf-8"
 
 func (m *manager) render(w io.Writer, p page) error {
-	p.Product, p.Replica = "quorate/"+m.Version, m.Replica
+	p.Product, p.Replica = "quorate/"+m.Version, m.Control.Replica
 	return m.page.Execute(w, p)
 }
 

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// query holds the parameters of the manager page, keyed by lower-case name. For a repeated
+// parameters holds the parameters of the manager page, keyed by lower-case name. For a repeated
 // parameter the last value wins, except that alias and context values accumulate, as in MCMP.
-type query map[string]string
+type parameters map[string]string
 
 // parseQuery parses name=value pairs separated by &. As in httpd, a plus sign is not decoded to a
 // space.
-func parseQuery(raw string) (query, error) {
-	q := query{}
+func parseQuery(raw string) (parameters, error) {
+	q := parameters{}
 	raw = strings.TrimPrefix(raw, "&") // from "?$nonce&Cmd=..." if the page has no nonce
 	if raw == "" {
 		return q, nil
@@ -38,16 +38,16 @@ func parseQuery(raw string) (query, error) {
 }
 
 // command returns the Cmd parameter in upper case, or "" if it is absent.
-func (q query) command() string { return strings.ToUpper(q["cmd"]) }
+func (q parameters) command() string { return strings.ToUpper(q["cmd"]) }
 
 // changesState reports whether the query contains a command that changes state.
-func (q query) changesState() bool {
+func (q parameters) changesState() bool {
 	c := q.command()
 	return c != "" && c != "INFO" && c != "DUMP"
 }
 
 // splitList splits a comma-separated parameter and drops empty elements.
-func (q query) splitList(name string) []string {
+func (q parameters) splitList(name string) []string {
 	return strings.FieldsFunc(q[name], func(c rune) bool { return c == ',' })
 }
 
@@ -69,7 +69,7 @@ func (m *manager) linkTo(pairs ...string) string {
 }
 
 // linkWithoutCommand returns the link to the page that shows the result of the command in q.
-func (m *manager) linkWithoutCommand(q query) string {
+func (m *manager) linkWithoutCommand(q parameters) string {
 	if seconds, ok := q["refresh"]; ok {
 		return m.linkTo("refresh", seconds)
 	}

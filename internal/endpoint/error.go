@@ -40,6 +40,7 @@ type Code string
 const (
 	InvalidRequest    Code = "invalid_request"
 	UnknownParameter  Code = "unknown_parameter"
+	UnknownField Code = "unknown_field"
 	BodyTooLarge      Code = "body_too_large"
 	MaskedSecret      Code = "masked_secret"
 	Unauthorized      Code = "unauthorized"
@@ -71,6 +72,7 @@ type Kind struct {
 var Kinds = []Kind{
 	{InvalidRequest, http.StatusBadRequest, "bad request", "The request is invalid"},
 	{UnknownParameter, http.StatusBadRequest, "bad request", "The request has a query parameter that the endpoint does not accept"},
+	{UnknownField, http.StatusBadRequest, "bad request", "The JSON body has a field that the endpoint does not accept"},
 	{BodyTooLarge, http.StatusBadRequest, "bad request", "The body exceeds the endpoint's limit"},
 	{MaskedSecret, http.StatusBadRequest, "bad request", "The settings have `*` in place of a secret"},
 	{Unauthorized, http.StatusUnauthorized, "unauthorized", "The token is missing, unknown or expired, or its role is too low"},

@@ -25,7 +25,9 @@ type hostProbe struct {
 // probeHost simulates a request with a client, method, scheme and port that the rule like matches. The host is
 // one of a site.
 func (t *Table) probeHost(like *rules.Rule, host, path string) hostProbe {
-	f, _ := t.proberFor(like).request(sampleOfSiteHost(host), path) // an invalid path matches no site
+	client := t.proberFor(like)
+	client.sample = rules.Sample{Method: client.sample.Method} // a BypassSearch reports the rules with conditions
+	f, _ := client.request(sampleOfSiteHost(host), path) // an invalid path matches no site
 	p := hostProbe{site: t.sites.find(f.host, path)}
 	if len(t.rules.List) > 0 {
 		p.matching = t.rules.MatchingRules(f.forRules())

@@ -3,20 +3,15 @@ package company
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
-	"net/netip"
 	"os"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/rollout"
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/cmd/quorate/app/cli"
@@ -24,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 // A cluster is the product: one replica without Raft, whose admin API listens on loopback. It handles one
@@ -36,19 +32,16 @@ type cluster struct {
 	now     time.Time
 	table   *route.Table
 	updater route.Updater
-
-	requested atomic.Pointer[fsm.Settings] // see requestSettings
 }
 
 func startCluster(t *testing.T) *cluster {
 	t.Setenv("QUORATE_TOKEN_FILE", "")
 	c := &cluster{t: t}
-	server, err := admin.Open(c.adminConfig())
+	replica := apitest.Replica{Look: c.view, Apply: c.apply, DrainProgress: c.drained, Unready: c.unready}
+	server, err := admin.Open(admin.Config{Address: "127.0.0.1:0", Allowed: apitest.Loopback, Control: replica.Control()})
 	c.must(err)
-	c.address = server.Addr().String()
-	var running sync.WaitGroup
-	running.Go(func() { server.Run(t.Context()) })
-	t.Cleanup(running.Wait)
+	t.Cleanup(func() { server.Close() })
+	c.address = apitest.Serve(t, server, c.queries())
 	t.Cleanup(c.transport.CloseIdleConnections)
 	return c
 }
@@ -144,60 +137,24 @@ func (c *cluster) view() clusterstatus.View {
 	return clusterstatus.View{Now: c.now, Table: c.table, Members: []raftnode.Member{self}}
 }
 
-func (c *cluster) adminConfig() admin.Config {
-	return admin.Config{
-		Address: "127.0.0.1:0",
-		Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
-		Status:  c.status,
-		Workers: func() api.Workers {
+// queries returns the responses that the commands need from package query.
+func (c *cluster) queries() map[string]func() any {
+	return map[string]func() any{
+		"GET /api/v1/status":  func() any { return c.status() },
+		"GET /api/v1/traffic": func() any { return api.TrafficHistory{} },
+		"GET /api/v1/hosts":   func() any { return stateview.HostsOf(c.table) },
+		"GET /api/v1/workers": func() any {
 			list, _ := c.view().Workers(raftnode.Applied{State: c.state()}, nil)
 			return list
 		},
-		Settings: func(string, fsm.Disclosure) (api.SharedKeys, error) {
-			return api.SharedKeys{Keys: []api.SharedKey{{Key: "shared.zones", Value: "[{name: dc1}, {name: dc2}]"}}}, nil
+		"GET /api/v1/settings": func() any {
+			return api.SharedKeys{Keys: []api.SharedKey{{Key: "shared.zones", Value: "[{name: dc1}, {name: dc2}]"}}}
 		},
-		Impact:    func(before, after *fsm.State) []string { return appid.Strings(c.view().Impact(before, after)) },
-		Rollout:   func(s *fsm.State, r *fsm.Rollout) api.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
-		Roll:      func(r *fsm.Roll) api.Roll { return stateview.RollOf(c.state(), r, nil) },
-		Readiness: c.readiness,
-		UnservedWithout: func(worker, path, alias string, others ...string) []string {
-			return c.view().UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
-		},
-		CheckKeep: func(*fsm.Command, int, []string) string { return "" },
-		CheckMove: func(*fsm.State, *fsm.Roll) string { return "" },
-		Responds:  func(context.Context, fsm.JVMRoute) bool { return true },
-		Failed:    func(*fsm.Command) []fsm.JVMRoute { return nil },
-		Traffic:   func(context.Context) api.TrafficHistory { return api.TrafficHistory{} },
-		Hosts:     func() api.Hosts { return stateview.HostsOf(c.table) },
-		Versions: &admin.SettingsVersions{
-			Base:     func(string, fsm.Disclosure) (*fsm.State, uint64, error) { return c.state(), 0, nil },
-			Diff:     func(_, _ *fsm.State, _ fsm.Disclosure) string { return "" },
-			Check:    func([]byte, bool) error { return nil },
-			Warnings: func([]byte) []string { return nil },
-		},
-		Operate: c.withSettingsChanges(admin.Operations{
-			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return c.state(), 0, nil },
-			Propose:       c.propose,
-			Drained:       c.drained,
-			ReadConfirmed: func(context.Context) (*fsm.State, error) { return c.state(), nil },
-			Unconfirmed:   func(context.Context, uint64) []string { return []string{} },
-		}),
 	}
 }
 
-func (c *cluster) drained(_ context.Context, r fsm.JVMRoute, id appid.ID) api.Drain {
+func (c *cluster) drained(r fsm.JVMRoute, id appid.ID) api.Drain {
 	return api.Drain{Route: string(r), Context: string(id.Path), Alias: id.Host, Hold: stateview.HoldOf(c.state().EffectiveIntent(r).Hold)}
-}
-
-func (c *cluster) propose(_ context.Context, command fsm.Command) (fsm.Result, uint64, error) {
-	if why := c.state().NotYet(&command); why != "" {
-		return fsm.Result{}, 0, &api.Refused{Detail: why}
-	}
-	results, err := c.apply(command)
-	if err != nil {
-		return fsm.Result{}, 0, err
-	}
-	return results[0], 1, nil
 }
 
 // status returns the parts of the status on which the commands act.
@@ -213,13 +170,14 @@ func (c *cluster) status() (s api.Status) {
 	return s
 }
 
-func (c *cluster) readiness(_ context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) api.Readiness {
-	_, why := c.table.UnreadyOf(r, id, ifReleased)
-	if !ifReleased {
-		why = cmp.Or(stateview.WhyDisplaced(c.state(), r, id), why)
+func (c *cluster) unready(q raftnode.ReadinessQuery) map[string]string {
+	id := appid.ID{Host: q.Host, Path: q.Context}
+	_, why := c.table.UnreadyOf(q.Route, id, q.IfReleased)
+	if !q.IfReleased {
+		why = cmp.Or(stateview.WhyDisplaced(c.state(), q.Route, id), why)
 	}
-	if why != "" {
-		return api.Readiness{Waiting: map[string]string{"lb1": why}}
+	if why == "" {
+		return nil
 	}
-	return api.Readiness{Ready: true}
+	return map[string]string{"lb1": why}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/test/testenv"
 )
 
-// The tests of package admin replace the callbacks of admin.Config. These check that its handlers
+// The tests of package admin have no running replica. These check that its handlers
 // and the real callbacks agree.
 func TestAPIOfARunningReplica(t *testing.T) {
 	t.Parallel()

@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// handleChanges implements GET /api/v1/changes: the differences between two points in time and
+// Changes implements GET /api/v1/changes: the differences between two points in time and
 // their causes.
-func (s *Server) handleChanges(from, to string, loads bool, d fsm.Disclosure) (api.Changes, error) {
+func (s *Service) Changes(from, to string, loads bool, d fsm.Disclosure) (api.Changes, error) {
 	a, err := s.stateAt("from", from)
 	if _, wrong := errors.AsType[api.InvalidRequestError](err); err != nil && !wrong {
 		a, err = s.earliestState(err)
@@ -43,7 +43,7 @@ func (s *Server) handleChanges(from, to string, loads bool, d fsm.Disclosure) (a
 	if len(changes) == 0 {
 		return out, nil
 	}
-	events, whole := s.eventLog.Between(a.Index, b.Index)
+	events, whole := s.EventLog.Between(a.Index, b.Index)
 	if !whole {
 		out.Notes = append(out.Notes, "there are too many events between these points in time to show the author of every change")
 	}
@@ -56,8 +56,8 @@ func (s *Server) handleChanges(from, to string, loads bool, d fsm.Disclosure) (a
 
 // earliestState returns the state at the first archived entry, as a fallback for a time before the
 // history starts. If there is no history, it returns the error that it was given.
-func (s *Server) earliestState(why error) (*eventlog.HistoricalState, error) {
-	first := s.eventLog.FirstIndex()
+func (s *Service) earliestState(why error) (*eventlog.HistoricalState, error) {
+	first := s.EventLog.FirstIndex()
 	if first == 0 { // no history
 		return nil, why
 	}

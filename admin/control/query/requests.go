@@ -21,39 +21,39 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// searchRequests implements GET /api/v1/requests.
-func (s *Server) searchRequests(ctx context.Context, v url.Values) (requestlog.Result, error) {
-	q, err := requestlog.ParseQuery(v, s.cfg.Replica.Name, time.Now())
+// Requests implements GET /api/v1/requests.
+func (s *Service) Requests(ctx context.Context, v url.Values) (requestlog.Result, error) {
+	q, err := requestlog.ParseQuery(v, s.Startup.Replica.Name, time.Now())
 	if wrong, ok := errors.AsType[*requestlog.ParameterError](err); ok {
 		return requestlog.Result{}, api.InvalidRequestError{Field: wrong.Name, Err: fmt.Errorf("%.80q: %s", wrong.Value, wrong.Rule)}
 	}
-	if name := v.Get("replica"); name != "" && name != s.cfg.Replica.Name && !slices.ContainsFunc(s.replica.Members(), func(m raftnode.Member) bool { return m.Name == name }) {
+	if name := v.Get("replica"); name != "" && name != s.Startup.Replica.Name && !slices.ContainsFunc(s.Replica.Members(), func(m raftnode.Member) bool { return m.Name == name }) {
 		return requestlog.Result{}, api.InvalidRequestError{Field: "replica", Err: fmt.Errorf("no replica is named %.80q", name)}
 	}
-	parts, missing := queryAll[requestlog.Result](ctx, s.replica, topicRequests, v)
+	parts, missing := AskAll[requestlog.Result](ctx, s.Replica, TopicRequests, v)
 	res := requestlog.Merge(q, v.Get("after"), parts)
 	res.Missing = append(missing, res.Missing...)
 	return res, nil
 }
 
-// searchOwnRequests parses the query again, so that relative times refer to this replica's clock.
-func (s *Server) searchOwnRequests(v url.Values) (requestlog.Result, error) {
-	q, err := requestlog.ParseQuery(v, s.cfg.Replica.Name, time.Now())
+// SearchOwnRequests parses the query again, so that relative times refer to this replica's clock.
+func (s *Service) SearchOwnRequests(v url.Values) (requestlog.Result, error) {
+	q, err := requestlog.ParseQuery(v, s.Startup.Replica.Name, time.Now())
 	if err != nil {
 		return requestlog.Result{}, err
 	}
-	q.ResolveSite(s.proxy.Table().State())
-	return s.proxy.Requests(q).From(s.cfg.Replica.Name, q), nil
+	q.ResolveSite(s.Proxy.Table().State())
+	return s.Proxy.Requests(q).From(s.Startup.Replica.Name, q), nil
 }
 
-type requestQuery struct {
+type RequestQuery struct {
 	ID        string `json:"id"`
 	AccessLog bool   `json:"access_log"` // search the access log instead of memory
 }
 
-// findRequest implements GET /api/v1/requests/{id}. It searches the access logs only if no replica has the
+// Request implements GET /api/v1/requests/{id}. It searches the access logs only if no replica has the
 // request in memory.
-func (s *Server) findRequest(ctx context.Context, id string) (api.RequestReport, error) {
+func (s *Service) Request(ctx context.Context, id string) (api.RequestReport, error) {
 	if !requestlog.IsID(id) {
 		return api.RequestReport{}, api.InvalidRequestError{Field: "id", Err: fmt.Errorf("%.80q: must be up to 64 letters, digits, dots, hyphens and underscores", id)}
 	}
@@ -64,7 +64,7 @@ func (s *Server) findRequest(ctx context.Context, id string) (api.RequestReport,
 		notes = []string{"quorate's own IDs have 26 characters, so this one is incomplete or from a front-end proxy"}
 	}
 	for _, inLog := range []bool{false, true} {
-		reports, missing := queryAll[api.RequestReport](ctx, s.replica, topicRequest, requestQuery{id, inLog})
+		reports, missing := AskAll[api.RequestReport](ctx, s.Replica, TopicRequest, RequestQuery{id, inLog})
 		found := slices.DeleteFunc(slices.Clone(reports), func(r api.RequestReport) bool { return r.Request == nil })
 		if len(found) > 0 {
 			latest := slices.MaxFunc(found, func(a, b api.RequestReport) int { return a.Request.Time.Compare(b.Request.Time) })
@@ -87,16 +87,16 @@ func repeatedID(id string) string {
 	return "Several requests have this ID, and this is the latest. To list them: " + textfmt.Command("quorate", "requests").Flag("--id", id).String()
 }
 
-// findOwnRequest looks for a request on this replica, and explains it. Only the replica that routed a
+// FindOwnRequest looks for a request on this replica, and explains it. Only the replica that routed a
 // request knows which workers it could reach.
-func (s *Server) findOwnRequest(ctx context.Context, q requestQuery) (report api.RequestReport) {
+func (s *Service) FindOwnRequest(ctx context.Context, q RequestQuery) (report api.RequestReport) {
 	if q.AccessLog {
 		report.Source = "access log"
 		report.Request, report.Notes = s.findInAccessLog(ctx, q.ID)
 	} else {
 		// Running requests come first, so that one that ends in between is not missed.
-		running := s.proxy.Requests(&requestlog.Query{ID: q.ID, InFlight: true, Limit: 2})
-		all := append(s.proxy.Requests(&requestlog.Query{ID: q.ID, Limit: 2}).Requests, running.Requests...)
+		running := s.Proxy.Requests(&requestlog.Query{ID: q.ID, InFlight: true, Limit: 2})
+		all := append(s.Proxy.Requests(&requestlog.Query{ID: q.ID, Limit: 2}).Requests, running.Requests...)
 		slices.SortStableFunc(all, func(a, b requestlog.Request) int { return b.Time.Compare(a.Time) })
 		all = slices.CompactFunc(all, func(a, b requestlog.Request) bool { return a.Time.Equal(b.Time) })
 		if report.Source = "memory"; len(all) > 0 {
@@ -107,24 +107,24 @@ func (s *Server) findOwnRequest(ctx context.Context, q requestQuery) (report api
 		}
 	}
 	if r := report.Request; r != nil {
-		r.Replica = s.cfg.Replica.Name
-		s.explainRouting(&report)
+		r.Replica = s.Startup.Replica.Name
+		s.ExplainRouting(&report)
 		s.addNearbyEvents(&report)
 	}
 	return report
 }
 
 // findInAccessLog returns a request from this replica's access log, or a note on why there is none.
-func (s *Server) findInAccessLog(ctx context.Context, id string) (*requestlog.Request, []string) {
-	c, why := s.cfg.AccessLog, ""
+func (s *Service) findInAccessLog(ctx context.Context, id string) (*requestlog.Request, []string) {
+	c, why := s.Startup.AccessLog, ""
 	switch {
-	case len(s.cfg.Traffic.Listeners) == 0:
+	case len(s.Startup.Traffic.Listeners) == 0:
 		return nil, nil
-	case s.access == nil:
+	case s.AccessLog == nil:
 		why = "its access log is disabled (access_log.enabled)"
 	case c.Output == "stdout" || c.Output == "stderr":
 		why = "its access log is not a file (access_log.output). Under systemd, try: journalctl -u quorate | grep -F -e " + id
-	case s.access.Format() != "json":
+	case s.AccessLog.Format() != "json":
 		why = "its access log is not JSON (access_log.format), so search " + c.Output + " for the ID"
 		if at, ok := requestlog.TimeOf(id); ok { // httpd's named formats omit the ID
 			why += ", or for " + at.Local().Format("02/Jan/2006:15:04:05")
@@ -132,11 +132,11 @@ func (s *Server) findInAccessLog(ctx context.Context, id string) (*requestlog.Re
 	default:
 		r, err := requestlog.FindInAccessLog(ctx, c.Output, id)
 		if r != nil {
-			if !s.replica.State().State.Knows(fsm.JVMRoute(r.SessionRoute)) && r.SessionRoute != r.Worker {
+			if !s.Replica.State().State.Knows(fsm.JVMRoute(r.SessionRoute)) && r.SessionRoute != r.Worker {
 				r.SessionRoute = ""
 			}
-			listener := slices.Index(s.addresses.Traffic, r.Listener)
-			r.HTTPS = listener >= 0 && s.cfg.Traffic.Listeners[listener].TLS != nil
+			listener := slices.Index(s.Addresses.Traffic, r.Listener)
+			r.HTTPS = listener >= 0 && s.Startup.Traffic.Listeners[listener].TLS != nil
 			if r.Worker != "" && len(r.Attempts) == 0 {
 				return new(r.Safe()), []string{"The request was retried, but the access log has only its last worker"}
 			}
@@ -148,12 +148,12 @@ func (s *Server) findInAccessLog(ctx context.Context, id string) (*requestlog.Re
 			why += ", which has only a sample of the successful requests (access_log.sample)"
 		}
 	}
-	return nil, []string{s.cfg.Replica.Name + ": not in memory, and " + why}
+	return nil, []string{s.Startup.Replica.Name + ": not in memory, and " + why}
 }
 
-// explainRouting repeats the routing of a request with the state that it used. The record has no cookie, so
+// ExplainRouting repeats the routing of a request with the state that it used. The record has no cookie, so
 // the session is represented by its route.
-func (s *Server) explainRouting(report *api.RequestReport) {
+func (s *Service) ExplainRouting(report *api.RequestReport) {
 	r := report.Request
 	if r.Index == 0 {
 		return
@@ -184,7 +184,7 @@ func (s *Server) explainRouting(report *api.RequestReport) {
 		}
 		q.Cookies = []string{cmp.Or(app.SessionCookie, app.RouteCookie, p.Table.State().Settings().Affinity.Cookie, registered) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
 	}
-	settings := s.proxy.Settings()
+	settings := s.Proxy.Settings()
 	settings.Files = nil
 	if note := explainTimeout(r, q, p.Table, settings); note != "" {
 		report.Notes = append(report.Notes, note)
@@ -211,8 +211,8 @@ func (s *Server) explainRouting(report *api.RequestReport) {
 }
 
 // questionForConnection names the listener of a connection, or its application if the listener has changed since.
-func (s *Server) questionForConnection(r *requestlog.Request, client netip.Addr) api.WhyRequest {
-	if s.addresses.TCP[r.Listener] == r.Balancer {
+func (s *Service) questionForConnection(r *requestlog.Request, client netip.Addr) api.WhyRequest {
+	if s.Addresses.TCP[r.Listener] == r.Balancer {
 		return api.WhyRequest{Scheme: fsm.TypeTCP, Host: r.Listener, Client: client}
 	}
 	return api.WhyRequest{Path: string(fsm.TCPPath(r.Balancer)), Client: client}
@@ -249,14 +249,14 @@ func firstWorker(r *requestlog.Request) string {
 	return r.Worker
 }
 
-func (s *Server) addNearbyEvents(report *api.RequestReport) {
+func (s *Service) addNearbyEvents(report *api.RequestReport) {
 	const margin, limit = time.Minute, 10
 	r := report.Request
 	q := api.HistoryQuery{Limit: 200}
 	if until := r.End().Add(margin); until.Before(time.Now()) {
 		q.Until = until.Format(time.RFC3339)
 	}
-	past, err := s.handleHistory(q)
+	past, err := s.History(q)
 	if err != nil {
 		report.Notes = append(report.Notes, "The events cannot be read: "+err.Error())
 	}

@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// handleSettings implements GET /api/v1/settings. The argument is a log index or a time; empty
+// Settings implements GET /api/v1/settings. The argument is a log index or a time; empty
 // means now.
-func (s *Server) handleSettings(at string, d fsm.Disclosure) (api.SharedKeys, error) {
+func (s *Service) Settings(at string, d fsm.Disclosure) (api.SharedKeys, error) {
 	if at != "" {
 		t, err := s.stateAt("at", at)
 		if err != nil {
@@ -16,17 +16,17 @@ func (s *Server) handleSettings(at string, d fsm.Disclosure) (api.SharedKeys, er
 		}
 		return api.SharedKeys{Index: t.Index, Keys: sharedsettings.Describe(t.State, d)}, nil
 	}
-	now := s.replica.State()
+	now := s.Replica.State()
 	out := api.SharedKeys{Index: now.Index, Keys: s.settingsCache.Get(now.State, d)}
 	for i, k := range out.Keys {
 		if k.Secrets {
-			out.Keys[i].UnchangedSince = s.recentSettings.UnchangedSince(k.Key, now)
+			out.Keys[i].UnchangedSince = s.RecentSettings.UnchangedSince(k.Key, now)
 		}
 	}
-	for _, m := range s.replica.Members() {
+	for _, m := range s.Replica.Members() {
 		differ := m.Report.Shared
 		if m.Self {
-			differ = s.sharedKeyDrift()
+			differ = s.SharedKeyDrift()
 		}
 		for i := range out.Keys {
 			if what, ok := differ[out.Keys[i].Key]; ok {

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/history"
 	"github.com/quorate/quorate/admin/control/sharedsettings"
@@ -16,23 +15,10 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-func (s *Server) settingsVersions() *admin.SettingsVersions {
-	return &admin.SettingsVersions{
-		Base:     s.settingsBase,
-		Diff:     sharedsettings.Diff,
-		Check:    s.settingsBodies.Check,
-		Warnings: s.settingsBodies.Warnings,
-		Complete: s.settingsBodies.Complete,
-		TextAt:   s.settingsTextAt,
-		History:  s.settingsHistory,
-
-		KeepSecrets: sharedsettings.KeepSecrets,
-	}
-}
-
-// settingsBase implements admin.SettingsVersions.Base.
-func (s *Server) settingsBase(ifIndex string, d fsm.Disclosure) (*fsm.State, uint64, error) {
-	now := s.replica.State()
+// SettingsBase returns this replica's state and its index. If the shared settings have changed since ifIndex,
+// which can be "", it returns a refusal that describes how.
+func (s *Service) SettingsBase(ifIndex string, d fsm.Disclosure) (*fsm.State, uint64, error) {
+	now := s.Replica.State()
 	if ifIndex == "" {
 		return now.State, now.Index, nil
 	}
@@ -40,7 +26,7 @@ func (s *Server) settingsBase(ifIndex string, d fsm.Disclosure) (*fsm.State, uin
 	if err != nil || index == 0 {
 		return nil, 0, api.InvalidRequestError{Field: "if_index", Err: fmt.Errorf("if_index is %q: must be the index from a dry run", ifIndex)}
 	}
-	then, err := s.eventLog.StateAt(now, "if_index", ifIndex)
+	then, err := s.EventLog.StateAt(now, "if_index", ifIndex)
 	if _, invalid := errors.AsType[api.InvalidRequestError](err); invalid {
 		return nil, 0, err
 	} else if err != nil {
@@ -60,16 +46,16 @@ func (s *Server) settingsBase(ifIndex string, d fsm.Disclosure) (*fsm.State, uin
 
 // secretsMayDiffer reports whether settings that look equal in the history may have had other secrets at index.
 // masked is the form in which the current settings were compared.
-func (s *Server) secretsMayDiffer(index uint64, now raftnode.Applied, masked *fsm.Settings) bool {
-	if exact := s.recentSettings.At(index); exact != nil {
+func (s *Service) secretsMayDiffer(index uint64, now raftnode.Applied, masked *fsm.Settings) bool {
+	if exact := s.RecentSettings.At(index); exact != nil {
 		return len(exact.Differences(now.State.Settings())) > 0
 	}
-	events, _ := s.eventLog.Between(index, now.Index)
+	events, _ := s.EventLog.Between(index, now.Index)
 	return masked != now.State.Settings() && slices.ContainsFunc(events, func(e api.Event) bool { return e.Op == fsm.EventSettings && !e.Refused })
 }
 
-// settingsTextAt implements admin.SettingsVersions.TextAt.
-func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, err error) {
+// SettingsTextAt returns the configuration with all shared settings at a moment.
+func (s *Service) SettingsTextAt(moment string) (text []byte, warnings []string, err error) {
 	then, err := s.stateAt("revert_to", moment)
 	if err != nil {
 		return nil, nil, err
@@ -79,35 +65,35 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 	}
 	warnings = then.Warnings
 	was := then.State.Settings().Voters
-	is := s.replica.State().State.Settings().Voters
+	is := s.Replica.State().State.Settings().Voters
 	if was != is && was > 0 {
 		warnings = append(slices.Clip(warnings), fmt.Sprintf("a revert does not change shared.voters, which was %d and stays %d", was, is))
 	}
-	text, err = s.recentSettings.RevertText(then.State, s.replica.State().State.Settings(), then.Index, s.eventLog.SettingsAfter)
+	text, err = s.RecentSettings.RevertText(then.State, s.Replica.State().State.Settings(), then.Index, s.EventLog.SettingsAfter)
 	return text, warnings, err
 }
 
-// settingsHistory implements admin.SettingsVersions.History.
-func (s *Server) settingsHistory(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory {
-	events, whole := s.eventLog.Between(0, s.replica.State().Index)
+// SettingsHistory returns the latest changes of the shared settings.
+func (s *Service) SettingsHistory(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory {
+	events, whole := s.EventLog.Between(0, s.Replica.State().Index)
 	changes, hasMore := s.settingsChangesIn(events, limit, withDiff, d)
 	out := api.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
 	if !whole && !hasMore {
-		out.Start = s.eventLog.HistoryStart()
+		out.Start = s.EventLog.HistoryStart()
 	}
 	return out
 }
 
-// recentSettingsHistory is like settingsHistory, but does not search the archive, because an open page of the
+// RecentSettingsHistory is like SettingsHistory, but does not search the archive, because an open page of the
 // console calls it every second.
-func (s *Server) recentSettingsHistory(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory {
-	events, whole := s.eventLog.Recent()
+func (s *Service) RecentSettingsHistory(limit int, withDiff bool, d fsm.Disclosure) api.SettingsHistory {
+	events, whole := s.EventLog.Recent()
 	changes, hasMore := s.settingsChangesIn(events, limit, withDiff, d)
 	return api.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
 }
 
 // settingsChangesIn returns the first changes of the settings among events, and whether there are more.
-func (s *Server) settingsChangesIn(events []api.Event, limit int, withDiff bool, d fsm.Disclosure) (changes []api.SettingsEntry, hasMore bool) {
+func (s *Service) settingsChangesIn(events []api.Event, limit int, withDiff bool, d fsm.Disclosure) (changes []api.SettingsEntry, hasMore bool) {
 	changes = []api.SettingsEntry{}
 	for len(events) > 0 {
 		n := 1
@@ -135,7 +121,7 @@ func (s *Server) settingsChangesIn(events []api.Event, limit int, withDiff bool,
 }
 
 // diffOfEntry returns the change of the shared settings in a log entry, if the history has both states.
-func (s *Server) diffOfEntry(index uint64, d fsm.Disclosure) (diff string, known bool) {
+func (s *Service) diffOfEntry(index uint64, d fsm.Disclosure) (diff string, known bool) {
 	var states [2]*fsm.State
 	for i := range states {
 		t, err := s.stateAt("at", strconv.FormatUint(index-1+uint64(i), 10))

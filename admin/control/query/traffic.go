@@ -6,22 +6,23 @@ import (
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/status/clustertraffic"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
-// newTrafficHandler returns the function that implements GET /api/v1/traffic. Many pages can poll
-// it every second, so peers are queried only every five seconds. In-flight counts come from the
-// latest peer reports. The function ignores its context, because concurrent callers share one
-// query.
-func (s *Server) newTrafficHandler() func(context.Context) api.TrafficHistory {
+// Traffic returns the traffic of the last hour. It ignores its context, because concurrent callers share one query.
+func (s *Service) Traffic(context.Context) api.TrafficHistory { return s.traffic() }
+
+// newTrafficCache returns the source of Traffic. Many pages can poll it every second, so peers are queried only
+// every five seconds. In-flight counts come from the latest peer reports.
+func (s *Service) newTrafficCache() func() api.TrafficHistory {
 	merger := clustertraffic.Merger{}
-	counted := cacheFor(5*time.Second, func() api.TrafficHistory {
-		own, answers := s.proxy.Hour(), s.replica.Traffic(context.Background())
-		return merger.Merge(time.Now(), s.cfg.Replica.Name, own, s.replica.Members(), answers)
+	counted := syncutil.CacheFor(5*time.Second, func() api.TrafficHistory {
+		own, answers := s.Proxy.Hour(), s.Replica.Traffic(context.Background())
+		return merger.Merge(time.Now(), s.Startup.Replica.Name, own, s.Replica.Members(), answers)
 	})
-	all := cachePerSecond(func() api.TrafficHistory {
+	return syncutil.CacheFor(time.Second, func() api.TrafficHistory {
 		h := counted()
-		h.Workers = clustertraffic.WithInFlight(h.Workers, s.replica.Members())
+		h.Workers = clustertraffic.WithInFlight(h.Workers, s.Replica.Members())
 		return h
 	})
-	return func(context.Context) api.TrafficHistory { return all() }
 }

@@ -31,7 +31,7 @@ func (c *body) check(prune bool) error {
 	return cmp.Or(checkSiteBalancers(c.Config, known), checkWorkerLimits(c.Config, known.Limits))
 }
 
-// Check implements admin.SettingsVersions.Check.
+// Check returns an InvalidRequestError for a request body that must not be applied.
 func (b *Bodies) Check(text []byte, prune bool) error {
 	conf, err := b.load(text)
 	if err != nil {
@@ -43,7 +43,7 @@ func (b *Bodies) Check(text []byte, prune bool) error {
 	return nil
 }
 
-// Warnings implements admin.SettingsVersions.Warnings.
+// Warnings returns the warnings about a request body itself.
 func (b *Bodies) Warnings(text []byte) []string {
 	conf, err := b.load(text)
 	if err != nil {

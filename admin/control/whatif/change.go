@@ -5,6 +5,7 @@
 package whatif
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/admin/control/sharedsettings"

@@ -40,7 +40,7 @@ func runHazardCases(t *testing.T, cases map[string]hazardCase) {
 			before := withSites(t, withServers(t, statetest.Newest(t), c.workers), c.before, c.rulesBefore)
 			var got []string
 			for _, h := range siteHazards(before, withSites(t, before, c.after, c.rulesAfter)) {
-				got = append(got, h.Field+": "+h.Detail+". "+h.Hint)
+				got = append(got, h.Field+": "+strings.TrimPrefix(h.Detail, "after this change, ")+". "+h.Hint)
 			}
 			if c.want == "" && len(got) > 0 {
 				t.Errorf("got %q, want none", got)

@@ -111,7 +111,7 @@ func TestChangeOfOneSiteSamplesOnlyItsHosts(t *testing.T) {
 		t.Errorf("the preview compiles %d contexts", n)
 	}
 	change := between(before, after)
-if impact := change.siteImpact(); len(impact.lost)+len(impact.warnings) > 0 {
+	if impact := change.siteImpact(); len(impact.lost)+len(impact.warnings) > 0 {
 		t.Errorf("%+v", impact)
 	}
 	if n := testing.AllocsPerRun(1, func() { change.siteImpact() }); n > 0 {

@@ -1,20 +1,15 @@
 package clusterstatus
 
 import (
-	"context"
 	"io"
 	"maps"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/rollout"
 	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
@@ -25,8 +20,8 @@ import (
 // A modelCluster has the production state machine, routing table, status and admin API, but neither
 // Raft nor workers.
 type modelCluster struct {
-	t   *testing.T
-	api *admin.Server
+	t       *testing.T
+	address string // of the admin API
 
 	mu       sync.Mutex // orders the handlers of the API and the test, which never run at the same time
 	now      time.Time
@@ -38,32 +33,7 @@ type modelCluster struct {
 
 func startModelCluster(t *testing.T) *modelCluster {
 	c := &modelCluster{t: t}
-	var err error
-	c.api, err = admin.Open(admin.Config{
-		Address: "127.0.0.1:0", Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
-		Rollout: func(s *fsm.State, r *fsm.Rollout) api.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
-		Failed:  func(command *fsm.Command) []fsm.JVMRoute { return c.input().FailedFor(command) },
-		Impact:  func(before, after *fsm.State) []string { return appid.Strings(c.input().Impact(before, after)) },
-		CheckKeep: func(command *fsm.Command, keep int, others []string) string {
-			return c.input().CheckKeep(command, keep, others)
-		},
-		UnservedWithout: func(_, _, _ string, _ ...string) []string { return nil },
-		Operate: admin.Operations{
-			ReadConfirmed: func(context.Context) (*fsm.State, error) { return c.input().State, nil },
-			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return c.input().State, 0, nil },
-			Propose: func(_ context.Context, command fsm.Command) (fsm.Result, uint64, error) {
-				return c.apply(command)[0], 1, nil
-			},
-			Drained:     func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { return api.Drain{} },
-			Unconfirmed: func(context.Context, uint64) []string { return nil },
-		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var running sync.WaitGroup
-	running.Go(func() { c.api.Run(t.Context()) })
-	t.Cleanup(running.Wait)
+	c.address = ServeAPI(t, func() View { return c.input().View }, func(commands ...fsm.Command) ([]fsm.Result, error) { return c.apply(commands...), nil })
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
 	return c
 }
@@ -117,7 +87,7 @@ func (c *modelCluster) input() *Input {
 
 // post calls the admin API, and returns the status code.
 func (c *modelCluster) post(path, body string) int {
-	request, err := http.NewRequest(http.MethodPost, "http://"+c.api.Addr().String()+"/api/v1/"+path, strings.NewReader(body))
+	request, err := http.NewRequest(http.MethodPost, "http://"+c.address+"/api/v1/"+path, strings.NewReader(body))
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -5,10 +5,8 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,6 +23,7 @@ import (
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/apitest"
 )
 
 // replicatedObstacles holds the command that gives the worker b an obstacle.
@@ -193,32 +192,17 @@ func startAvailabilityModel(t *testing.T) *availabilityModel {
 		Counters:      func(context.Context, counters.Query) []counters.Replica { return nil },
 		Drained:       func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { return api.Drain{} },
 	})
-	server, err := admin.Open(admin.Config{
-		Address: "127.0.0.1:0", Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
-		Console: pages.Pages(), Workers: m.workers,
-		Failed: func(c *fsm.Command) []fsm.JVMRoute { return m.view.Load().FailedFor(c) },
-		Impact: func(before, after *fsm.State) []string { return appid.Strings(m.view.Load().Impact(before, after)) },
-		CheckKeep: func(c *fsm.Command, keep int, others []string) string {
-			return m.view.Load().CheckKeep(c, keep, others)
-		},
-		Operate: admin.Operations{
-			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return m.view.Load().Table.State(), 0, nil },
-			Drained:       func(context.Context, fsm.JVMRoute, appid.ID) api.Drain { return api.Drain{} },
-			ReadConfirmed: func(context.Context) (*fsm.State, error) { return m.view.Load().Table.State(), nil },
-			Unconfirmed:   func(context.Context, uint64) []string { return nil },
-			Propose: func(_ context.Context, c fsm.Command) (fsm.Result, uint64, error) {
-				_, result := fsm.Preview(m.view.Load().Table.State(), c)
-				return result, 1, nil
-			},
-		},
-	})
+	replica := apitest.Replica{Look: func() clusterstatus.View { return *m.view.Load() }}
+	replica.Apply = func(commands ...fsm.Command) ([]fsm.Result, error) {
+		_, result := fsm.Preview(m.view.Load().Table.State(), commands[0])
+		return []fsm.Result{result}, nil
+	}
+	server, err := admin.Open(admin.Config{Address: "127.0.0.1:0", Allowed: apitest.Loopback, Control: replica.Control(), Console: pages.Pages()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var running sync.WaitGroup
-	running.Go(func() { server.Run(t.Context()) })
-	t.Cleanup(running.Wait)
-	m.url = "http://" + server.Addr().String()
+	t.Cleanup(func() { server.Close() })
+	m.url = "http://" + apitest.Serve(t, server, map[string]func() any{"GET /api/v1/workers": func() any { return m.workers() }})
 	return m
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
@@ -80,43 +79,4 @@ func (s *Server) acmePeers(ctx context.Context, refresh bool) (peers []autotls.P
 		}
 	}
 	return peers
-}
-
-// checkACMESettings returns an error if this replica could not store the keys for the given hosts.
-func checkACMESettings(next fsm.ACMESettings, store *autotls.Store) error {
-	if len(next.Hosts) == 0 || len(store.Keyring().IDs()) > 0 {
-		return nil
-	}
-	return api.InvalidRequestError{Field: "shared.acme.hosts",
-		Err: errors.New("shared.acme.hosts: requires cluster.secret_file or acme.key_file on the replicas, to encrypt the private keys")}
-}
-
-// checkDNSProvider refuses the first host that needs DNS-01 while this replica cannot publish its record. Settings
-// that need it already are not refused, because the status reports that.
-func checkDNSProvider(now, next fsm.ACMESettings, cfg *config.Config) error {
-	needsDNS := func(a fsm.ACMESettings) bool { return len(a.Hosts) > 0 && a.UsesDNS() }
-	isFirstUse := needsDNS(next) && !needsDNS(now)
-	if !isFirstUse || cfg.ACME.DNS != nil {
-		return nil
-	}
-	return api.InvalidRequestError{Field: "shared.acme.hosts",
-		Err: errors.New("shared.acme.hosts: a wildcard or dns-01 requires the section acme.dns: first add it to every replica's configuration, and reload")}
-}
-
-// describeRestoredACME describes the account and the certificates among the commands of a restore.
-func describeRestoredACME(cmds []fsm.Command, store *autotls.Store) (lines []string) {
-	for _, c := range cmds {
-		if c.Op != fsm.OpACME {
-			continue
-		}
-		line, consequence := "+ certificate of "+c.ACME.Host, "ordered"
-		if c.ACME.Host == "" {
-			line, consequence = "+ ACME account", "registered"
-		}
-		if !store.Keyring().Has(c.ACME.Key) {
-			line += ": its key is encrypted with another secret, so it will be " + consequence + " again"
-		}
-		lines = append(lines, line)
-	}
-	return lines
 }

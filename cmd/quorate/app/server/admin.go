@@ -3,76 +3,72 @@ package server
 import (
 	"context"
 	"net"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/status/stateview"
-	"github.com/quorate/quorate/admin/control/whatif"
+	"github.com/quorate/quorate/admin/control"
+	"github.com/quorate/quorate/admin/control/query"
+	"github.com/quorate/quorate/admin/manager"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/syncutil"
 )
+
+// openControl creates the components that answer and carry out the operators' requests. The proxy must be open.
+func (s *Server) openControl() {
+	s.queries = query.New(query.Config{
+		Replica:        s.replica,
+		Proxy:          s.proxy,
+		EventLog:       s.eventLog,
+		Rollouts:       s.rollouts,
+		Concurrency:    s.concurrency,
+		AccessLog:      s.access,
+		RecentSettings: &s.recentSettings,
+		Startup:        s.cfg,
+		Started:        s.start,
+		Addresses:      &s.addresses,
+		CurrentStatus:  s.currentStatus,
+		SharedKeyDrift: s.sharedKeyDrift,
+	})
+	s.control = &control.Control{
+		Replica:     s.cfg.Replica.Name,
+		Standalone:  s.cfg.Standalone(),
+		Log:         s.log,
+		Raft:        s.replica,
+		Observer:    s.queries,
+		Prober:      s.proxy,
+		Keyring:     func() control.Keyring { return s.acme.store.Keyring() },
+		LocalConfig: s.latestCfg.Load,
+	}
+}
 
 // openAdmin opens the admin port. By default it accepts only loopback clients. If tokens or client
 // certificates are required, it accepts clients from any address.
 func (s *Server) openAdmin() error {
 	a := s.cfg.Admin
-	o := operator{replica: s.replica, name: s.cfg.Replica.Name, standalone: s.cfg.Standalone(), started: s.start, impact: s.workers.impact, read: s.cluster.Read, reachabilityTest: s.workers.reachabilityTest,
-		bodies: &s.settingsBodies, proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer, acme: s.acme.store}
-	s.trafficHistory = s.newTrafficHandler()
 	s.recentSettings.Note(s.replica.State(), true)
 	ac := admin.Config{
-		Name:             s.cfg.Replica.Name,
-		Cluster:          s.replica.ClusterID,
-		Allowed:          a.AllowedCIDRs.Or(loopback),
-		NotReady:         s.notReadyForClients,
-		NotJoined:        s.notJoined,
-		ReadyPolled:      s.readinessPolled,
-		Status:           s.handleStatus,
-		Workers:          s.workers.list,
-		UnservedWithout:  s.workers.unservedWithout,
-		HasTwin:          func(worker string) bool { return s.workers.view().HasTwin(fsm.JVMRoute(worker)) },
-		Impact:           s.workers.impact,
-		CheckKeep:        s.workers.checkKeep,
-		CheckMove:        whatif.CheckMove,
-		Responds:         s.proxy.Responds,
-		Failed:           s.workers.failedFor,
-		Rollout:          s.describeRolloutWithWarnings,
-		Roll:             s.describeRoll,
-		Readiness:        s.workers.readiness,
-		Traffic:          s.trafficHistory,
-		WorkersAt:        s.workersAt,
-		StatusAt:         s.statusAt,
-		History:          s.handleHistory,
-		Changes:          s.handleChanges,
-		Settings:         s.handleSettings,
-		Versions:         s.settingsVersions(),
-		Hosts:            s.hosts,
-		Finalize:         o.finalizeUpgrade,
-		ReplicatedTokens: func() []*fsm.Token { return s.replica.State().State.Tokens() },
-		TokenUses:        s.tokenUses,
-		Why:              s.handleWhy,
-		Requests:         s.searchRequests,
-		Request:          s.findRequest,
-		Events:           s.handleEvents,
-		HistoryStart:     s.eventLog.HistoryStart,
-		Form:             s.replica.Init,
-		Doctor:           s.runDoctor,
-		Bundle:           s.writeBundle,
-		Reload:           s.reloader.Reload,
-		ReopenLogs:       s.reloader.ReopenLogs,
-		Restart:          s.restarts.Begin,
-		LastRestart:      s.restarts.Describe,
-		AfterRestart:     s.restarts.After,
-		Members:          o.membership(),
-		Operate:          o.operations(),
-		Manager:          s.managerConfig(),
-		Console:          s.consolePages(o),
-		Log:              s.log,
+		Allowed:      a.AllowedCIDRs.Or(loopback),
+		Control:      s.control,
+		Queries:      s.queries,
+		Manager:      s.managerPages(),
+		Console:      s.consolePages(),
+		Log:          s.log,
+		NotReady:     s.notReadyForClients,
+		NotJoined:    s.notJoined,
+		ReadyPolled:  s.readinessPolled,
+		Doctor:       s.runDoctor,
+		Bundle:       s.writeBundle,
+		Reload:       s.reloader.Reload,
+		ReopenLogs:   s.reloader.ReopenLogs,
+		Restart:      s.restarts.Begin,
+		LastRestart:  s.restarts.Describe,
+		AfterRestart: s.restarts.After,
 	}
 	ac.RequiresCertificate = a.TLS.ClientAuth == "require"
 	ac.RemoteClientsOnlyView = a.RemoteRole == "view"
@@ -108,41 +104,26 @@ func (s *Server) openAdmin() error {
 	return nil
 }
 
-// tokenUses returns when each token was last used on any replica, since that replica started.
-func (s *Server) tokenUses() map[string]time.Time {
-	uses := s.admin.TokenUses()
-	for _, m := range s.replica.Members() {
-		for name, used := range m.Report.TokensUsed {
-			if used.After(uses[name]) {
-				uses[name] = used
-			}
-		}
-	}
-	return uses
-}
-
-// managerConfig returns the configuration of the manager page, or nil if the page is disabled.
-func (s *Server) managerConfig() *admin.Manager {
+// managerPages returns the handlers of the manager page, or nil if it is disabled.
+func (s *Server) managerPages() map[string]http.Handler {
 	c := s.cfg.Admin.Manager
 	if !c.Enabled {
 		return nil
 	}
-	members := cachePerSecond(s.replica.Members) // cached, because Replica.Members is expensive
-	return &admin.Manager{
+	members := syncutil.CacheFor(time.Second, s.replica.Members) // cached, because Replica.Members is expensive
+	return manager.Pages(manager.Config{
 		CheckNonce: c.CheckNonce,
 		AllowCmd:   c.AllowCmd,
-		Replica:    s.cfg.Replica.Name,
 		Version:    s.options.Version,
-		Read:       s.cluster.Read,
-		Show: func(ctx context.Context, what string, asXML bool) admin.Shown {
-			return admin.Shown(s.mcmp.Answer(ctx, what, asXML))
+		Control:    s.control,
+		Show: func(ctx context.Context, what string, asXML bool) manager.Shown {
+			return manager.Shown(s.mcmp.Answer(ctx, what, asXML))
 		},
-		Seen: func(n *fsm.Node) admin.Seen { return s.workers.managerInfo(n, members()) },
+		Seen: func(n *fsm.Node) query.Seen { return s.queries.ManagerInfo(n, members()) },
 		Requests: func(r fsm.JVMRoute, vhost int, p fsm.Path) int64 {
 			return s.proxy.Table().InFlightAt(r, vhost, p)
 		},
-		Propose: s.cluster.Propose,
-	}
+	})
 }
 
 // managerURL returns the URL of the manager page, or "" if it is disabled. The host argument is
@@ -181,6 +162,3 @@ var (
 	loopback   = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 	everywhere = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 )
-
-// hosts implements GET /api/v1/hosts.
-func (s *Server) hosts() api.Hosts { return stateview.HostsOf(s.proxy.Table()) }

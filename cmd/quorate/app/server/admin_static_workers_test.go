@@ -1,17 +1,15 @@
 package server
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -27,12 +25,13 @@ func TestAddingStaticWorkers(t *testing.T) {
 	first, second, secure := serve(httptest.NewServer), serve(httptest.NewServer), serve(httptest.NewTLSServer)
 	s := startBlockingServer(t, "replica.drain_timeout=0s", "upstream.health.fails=1", "shared.zones[0].name=dc1", "shared.zones[1].name=dc2")
 	f := &fixture{Server: s.Server, t: t}
-	o := f.operator()
 	add := func(name, url, more string, replace bool) (api.Added, error) {
 		if more != "" {
 			more = ", " + more
 		}
-		return o.addStaticWorker(t.Context(), fmt.Appendf(nil, `{"name": %q, "url": %q%s}`, name, url, more), replace, "ops", "cli:ops")
+		call, err := s.control.Begin(t.Context(), control.Caller{Name: "ops"}, api.AddWorker.Describe().Spec)
+		must(t, err)
+		return call.AddWorker(&api.AddWorkerRequest{Worker: fmt.Appendf(nil, `{"name": %q, "url": %q%s}`, name, url, more), Replace: replace})
 	}
 
 	for _, c := range []struct {
@@ -51,7 +50,7 @@ func TestAddingStaticWorkers(t *testing.T) {
 		must(t, err)
 		wantEqual(t, c.name+" is unchanged", got.Index == 0, c.unchanged)
 		wantEqual(t, c.name, got, api.Added{Index: got.Index, Route: c.name, URL: c.url, Contexts: []string{"/"},
-			Replaced: c.replace, Also: append([]string{}, c.also...), FileDiffers: true})
+			Replaced: c.replace, Also: append([]string{}, c.also...), FileDiffers: true, Unconfirmed: []string{}})
 	}
 
 	registered := f.registration("registered")
@@ -101,8 +100,4 @@ func TestAddingStaticWorkers(t *testing.T) {
 	if err != nil || !strings.HasPrefix(got.Trouble, "lb1 cannot reach it: ") {
 		t.Errorf("with a frozen worker: %+v, %v", got, err)
 	}
-
-	o.read = func(context.Context) (*fsm.State, time.Duration, error) { return nil, 0, errors.New("no state") }
-	_, err = add("e", first, "", false)
-	wantError(t, err, "no state")
 }

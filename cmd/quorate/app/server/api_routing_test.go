@@ -16,7 +16,7 @@ func TestRoutingExplanationSaysWhenItCanDiffer(t *testing.T) {
 		explain := func(r requestlog.Request) api.RequestReport {
 			r.Index, r.Time, r.Method, r.Host, r.Path = f.replica.State().Index, time.Now(), "GET", "a", "/shop/"
 			report := api.RequestReport{Request: &r}
-			f.explainRouting(&report)
+			f.queries.ExplainRouting(&report)
 			return report
 		}
 		for name, c := range map[string]struct {

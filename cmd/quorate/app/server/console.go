@@ -10,11 +10,12 @@ import (
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/admin/control/status/statusline"
 	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // consolePages returns the handlers of the web console, or nil if it is disabled. Every open page
 // polls once per second, so the expensive callbacks are cached.
-func (s *Server) consolePages(o operator) map[string]http.Handler {
+func (s *Server) consolePages() map[string]http.Handler {
 	if !s.cfg.Admin.Console {
 		return nil
 	}
@@ -33,28 +34,38 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 			return !then.Harmful(), then.String()
 		},
 		Registering:     s.registrationInfo,
-		Status:          cachePerSecond(s.currentStatus),
-		Workers:         cachePerSecond(s.workers.list),
-		UnservedWithout: s.workers.unservedWithout,
-		Traffic:         s.trafficHistory,
-		WorkersAt:       s.workersAt,
-		StatusAt:        s.statusAt,
+		Status:          syncutil.CacheWhile(time.Second, s.consoleVersion, s.currentStatus),
+		Workers:         syncutil.CacheWhile(time.Second, s.consoleVersion, s.queries.Workers),
+		UnservedWithout: s.control.UnservedWithout,
+		Traffic:         s.queries.Traffic,
+		WorkersAt:       s.queries.WorkersAt,
+		StatusAt:        s.queries.StatusAt,
 		History: func(q api.HistoryQuery) (api.History, error) {
 			q.Observations = true
-			return s.handleHistory(q)
+			return s.queries.History(q)
 		},
-		Changes:  s.handleChanges,
-		Moment:   s.resolveMoment,
-		Why:      s.handleWhy,
-		Settings: s.handleSettings,
-		Requests: s.searchRequests,
-		Request:  s.findRequest,
-		Counters: s.collectCounters,
-		Drained:  o.drainStatus,
-		Events:   s.handleEvents,
+		Changes:  s.queries.Changes,
+		Moment:   s.queries.Moment,
+		Why:      s.queries.Why,
+		Settings: s.queries.Settings,
+		Requests: s.queries.Requests,
+		Request:  s.queries.Request,
+		Counters: s.queries.Counters,
+		Drained:  s.queries.Drained,
+		Events:   s.queries.Events,
 
-		SettingsHistory: s.recentSettingsHistory,
+		SettingsHistory: s.queries.RecentSettingsHistory,
 	}).Pages()
+}
+
+// A consoleVersion changes with every action of an operator, whose result the console must show at once.
+type consoleVersion struct {
+	operatorEntry uint64
+	leader        string
+}
+
+func (s *Server) consoleVersion() consoleVersion {
+	return consoleVersion{s.operatorEntry.Load(), s.replica.Status().Leader}
 }
 
 // registrationInfo describes the MCMP listeners for the console's onboarding instructions.

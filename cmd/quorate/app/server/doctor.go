@@ -33,8 +33,8 @@ func (s *Server) doctorInput() *doctor.Replica {
 	return &doctor.Replica{
 		Config:       s.cfg,
 		LatestConfig: s.latestCfg.Load(),
-		Status:       s.handleStatus(),
-		Workers:      s.workers.list(),
+		Status:       s.queries.Status(),
+		Workers:      s.queries.Workers(),
 		Members:      s.replica.Members(),
 		State:        s.replica.State().State,
 		Table:        s.proxy.Table(),

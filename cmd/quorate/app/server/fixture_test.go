@@ -176,11 +176,6 @@ func (f *fixture) addPeer(report raftnode.Report) *fakePeer {
 
 func (f *fixture) state() *fsm.State { return f.replica.State().State }
 
-func (f *fixture) operator() operator {
-	return operator{replica: f.replica, name: "lb1", started: f.start, read: f.cluster.Read, proxy: f.proxy,
-		latestCfg: f.latestCfg.Load, reachabilityTest: f.workers.reachabilityTest}
-}
-
 // commit commits commands one by one, and returns the index of the last.
 func (f *fixture) commit(origin fsm.Origin, commands ...fsm.Command) uint64 {
 	f.t.Helper()

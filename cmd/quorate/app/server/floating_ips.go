@@ -3,15 +3,12 @@ package server
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net"
 	"net/netip"
-	"runtime"
-	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
@@ -30,7 +27,7 @@ type floatingIPs struct {
 
 // openFloatingIPs creates the agent. The traffic and MCMP listeners must be open.
 func (s *Server) openFloatingIPs() error {
-	if err := requireFloatingIPSupport(s.cfg.Shared.FloatingIPs, nil); err != nil {
+	if err := control.RequireFloatingIPSupport(s.cfg.Shared.FloatingIPs, nil); err != nil {
 		return localconfig.Error{Err: err}
 	}
 	s.floating.Agent = floatingip.New(floatingip.Config{
@@ -102,32 +99,4 @@ func (s *Server) receiveFloatingStatus(peerID string, body json.RawMessage) (any
 		return nil, err
 	}
 	return s.floating.Receive(peerID, status), nil
-}
-
-// requireFloatingIPSupport rejects new floating IP addresses unless this replica runs on Linux. The
-// current addresses are accepted, because the Linux replicas of a mixed cluster can hold them.
-func requireFloatingIPSupport(wanted, current []string) error {
-	for i, address := range wanted {
-		if runtime.GOOS != "linux" && !slices.Contains(current, address) {
-			key := fmt.Sprintf("shared.floating_ips[%d]", i)
-			return api.InvalidRequestError{Field: key,
-				Err: fmt.Errorf("%s: %s: floating IP addresses require Linux, but this replica runs on %s: remove the setting", key, address, runtime.GOOS)}
-		}
-	}
-	return nil
-}
-
-// rejectClusterAddresses returns an error if a floating IP address is the cluster address of a member.
-// Another replica would take that address as soon as the member's host is down. A configuration
-// file does not reveal this mistake if it lists the replicas by host name.
-func rejectClusterAddresses(floating []string, members []raftnode.Member) error {
-	for _, m := range members {
-		address, err := netip.ParseAddrPort(m.Address)
-		if i := slices.Index(floating, address.Addr().Unmap().String()); err == nil && i >= 0 {
-			key := fmt.Sprintf("shared.floating_ips[%d]", i)
-			return api.InvalidRequestError{Field: key,
-				Err: fmt.Errorf("%s: %s is the cluster address of replica %s: choose an unused address", key, floating[i], m.Name)}
-		}
-	}
-	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
@@ -100,7 +101,7 @@ func (s *Server) propose(ctx context.Context, c fsm.Command) (fsm.Result, error)
 func (s *Server) workerIdle(ctx context.Context, r fsm.JVMRoute) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	times, missing := queryAll[time.Duration](ctx, s.replica, topicIdle, r)
+	times, missing := query.AskAll[time.Duration](ctx, s.replica, topicIdle, r)
 	var silent []string
 	for _, m := range missing {
 		silent = append(silent, m.Replica)

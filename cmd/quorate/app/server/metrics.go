@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/admin/control/status/statusmetrics"
 	"github.com/quorate/quorate/fsm"
 )
@@ -23,7 +24,7 @@ func (s *Server) registerMetrics() {
 		func() float64 { return oneIf(len(s.notReady()) == 0) })
 	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared settings whose value in a configuration file differs from the cluster's value, across all replicas."},
 		func() float64 { return float64(s.countDrift()) })
-	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, statusmetrics.Collector(s.statusAndState), s.replica, s.proxy, s.concurrency,
+	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.queries}, statusmetrics.Collector(s.statusAndState), s.replica, s.proxy, s.concurrency,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s.trafficMetrics.MustRegister(s.proxy, s.concurrency)
 	if s.cfg.Metrics.PerWorker {
@@ -51,7 +52,7 @@ func oneIf(b bool) float64 {
 }
 
 // workerGauges exports the numbers of workers, contexts and holds.
-type workerGauges struct{ workers workerView }
+type workerGauges struct{ queries *query.Service }
 
 var (
 	workersDesc  = prometheus.NewDesc("quorate_workers", "Registered workers by status.", []string{"status"}, nil)
@@ -69,7 +70,7 @@ func (g workerGauges) Collect(ch chan<- prometheus.Metric) {
 	workers := map[string]int{}
 	contexts := map[string]int{}
 	holds := 0
-	list := g.workers.list()
+	list := g.queries.Workers()
 	for _, w := range list.Workers {
 		workers[w.Status]++
 		if w.Hold != nil {

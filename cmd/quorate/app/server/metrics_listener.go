@@ -18,8 +18,7 @@ func (s *Server) openMetricsListener() error {
 		return err
 	}
 	s.metricsListener = admin.NewMetricsListener(l, admin.Config{
-		Name:    s.cfg.Replica.Name,
-		Cluster: s.replica.ClusterID,
+		Control: s.control,
 		Metrics: s.gatherer(),
 		Log:     s.log,
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/history/eventlog"
 	"github.com/quorate/quorate/admin/control/history/observation"
+	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/deadworkers"
 	"github.com/quorate/quorate/fsm"
@@ -128,13 +129,13 @@ func (s *Server) currentView(problems []api.Event) *eventlog.View {
 			conditions = append(conditions, api.Event{Op: observation.Awaited, Route: string(r)})
 		}
 	}
-	self := raftnode.Member{Self: true, Report: raftnode.Report{Moved: s.lastTransfer.Load()}}
+	self := raftnode.Member{Self: true, Report: raftnode.Report{Moved: s.control.LastTransfer()}}
 	return &eventlog.View{
 		At: time.Now(), Started: s.start, Version: s.options.Version, Index: now.AppliedIndex, Leader: now.LeaderName, Term: now.Term, LeaderSince: now.LeaderSince,
 		Members:     append(slices.Clip(peers), self),
 		Unreachable: unreachable,
 		Unhealthy:   unhealthy,
-		Overloaded:  s.overloadedApplications(peers),
+		Overloaded:  s.queries.OverloadedApplications(peers),
 		Conditions:  conditions,
 		Cause: func(r fsm.JVMRoute) string {
 			_, err := s.proxy.Reachable(r)
@@ -213,7 +214,7 @@ func (s *Server) fetchObservations(ctx context.Context, latest bool) (missing []
 			return nil, err
 		}
 		var responses [][]observation.Supplement
-		responses, missing = queryAll[[]observation.Supplement](ctx, s.replica, topicObservations, observationsQuery{inventory, latest})
+		responses, missing = query.AskAll[[]observation.Supplement](ctx, s.replica, topicObservations, observationsQuery{inventory, latest})
 		hasMore = false
 		for _, list := range responses {
 			hasGrown, err := store.Merge(list)

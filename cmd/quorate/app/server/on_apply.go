@@ -25,6 +25,9 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 	s.updateTable(a, results)
 	s.awaitPredecessor(a, e)
 	s.recentSettings.Note(a, false)
+	if slices.ContainsFunc(e.Commands, func(c fsm.Command) bool { return c.Origin == fsm.FromOperator }) {
+		s.operatorEntry.Store(a.Index)
+	}
 	if slices.ContainsFunc(e.Commands, func(c fsm.Command) bool { return c.Op == fsm.OpToken }) {
 		s.admin.TokensChanged()
 	}

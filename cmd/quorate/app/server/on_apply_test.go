@@ -54,7 +54,7 @@ func TestRefusalEndsWhenTheRegistrationIsApplied(t *testing.T) {
 		t.Fatal(err)
 	}
 	response.Body.Close()
-	if got := s.workers.list().Refused; len(got) != 1 {
+	if got := s.queries.Workers().Refused; len(got) != 1 {
 		t.Fatalf("after the invalid message: %+v", got)
 	}
 	// The command bypasses the MCMP server, like one that another replica has received.
@@ -136,4 +136,8 @@ func TestReachableWorkerIsKeptAfterItsExpiry(t *testing.T) {
 		wantEqual(t, "the routed state", f.proxy.Table().State().Hash(), snapshot.Hash())
 		wantEqual(t, "the settings before the snapshot", f.recentSettings.At(index), nil)
 	})
+}
+
+func configAtPort(port int) fsm.Command {
+	return fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: port}}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode"
@@ -87,30 +86,4 @@ func (s *Server) activeQueues() []overload.Usage {
 	return slices.DeleteFunc(s.concurrency.Usage(), func(u overload.Usage) bool {
 		return u.InFlight+u.Queued == 0 && u.LongestWait == 0 && !u.IsOverloaded()
 	})
-}
-
-// overloadedApplications describes the applications that are overloaded on any reachable replica.
-func (s *Server) overloadedApplications(members []raftnode.Member) []overload.Usage {
-	return slices.DeleteFunc(clusterstatus.SumQueues(s.concurrency.Usage(), members), func(u overload.Usage) bool { return !u.IsOverloaded() })
-}
-
-// addOverload adds to the explanation of a request that its application is overloaded, or its worker's pool full.
-func (s *Server) addOverload(why *api.Why) {
-	if why.Problem == "" && slices.ContainsFunc(s.saturatedPools(), func(p raftnode.SaturatedPool) bool { return string(p.Route) == why.Worker }) {
-		noteWait(why, "has a full connection pool")
-	}
-	for _, u := range s.overloadedApplications(s.replica.Peers()) {
-		if i := slices.IndexFunc(why.Steps, func(x api.Step) bool { return x.Step == "limit" && x.Why == u.Application }); i >= 0 {
-			why.Steps[i].Detail += ". It is overloaded: " + u.String()
-			if why.Problem == "" {
-				noteWait(why, "is overloaded")
-			}
-		}
-	}
-}
-
-func noteWait(why *api.Why, cause string) {
-	why.Problem = cause
-	why.Consequence = "503 unless a slot becomes free in time"
-	why.Steps[len(why.Steps)-1].Detail += ", but it " + why.Problem + ": " + why.Consequence
 }

@@ -49,7 +49,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Applications:  s.applicationErrors(),
 		Rollouts:      s.rollouts.WithLosses(s.proxy.Table().RolloutOutcomes()),
 		TokensUsed:    s.admin.TokenUses(),
-		Moved:         s.lastTransfer.Load(),
+		Moved:         s.control.LastTransfer(),
 	}
 	for _, w := range unreachable {
 		if since := s.proxy.ReachableSince(w); !since.IsZero() {

@@ -3,14 +3,14 @@ package server
 import (
 	"net/netip"
 	"sync"
-	"sync/atomic"
+	"time"
 
-	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
 	"github.com/quorate/quorate/internal/allowdir"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/accesslog"
 )
@@ -105,8 +105,8 @@ func (s *Server) openTraffic() error {
 	if s.proxy, err = proxy.New(pc); err != nil {
 		return err
 	}
-	s.applicationErrors = cachePerSecond(s.proxy.ApplicationErrors)
-	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[clusterstatus.ContextCache])}
+	s.applicationErrors = syncutil.CacheFor(time.Second, s.proxy.ApplicationErrors)
+	s.openControl()
 	s.endRound(nil, nil) // start with an equal share of each concurrency limit
 	if s.hasState.Load() {
 		s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/rollout"
-	"github.com/quorate/quorate/admin/control/status/clusterstatus"
-	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/worker/errorrate"
 )
@@ -33,7 +30,7 @@ func (s *Server) newRolloutController() *rollout.Controller {
 }
 
 func (s *Server) observeRollouts() rollout.Observation {
-	view := s.workers.view()
+	view := s.queries.View()
 	o := rollout.Observation{
 		Outcomes:  map[string][]errorrate.Step{},
 		HasLeader: s.replica.HasLeader(),
@@ -48,21 +45,4 @@ func (s *Server) observeRollouts() rollout.Observation {
 		o.Outcomes[m.ID] = m.Report.Rollouts
 	}
 	return o
-}
-
-// describeRollout describes a rollout of st, with the figures of its current step.
-func (s *Server) describeRollout(st *fsm.State, r *fsm.Rollout) api.Rollout {
-	return stateview.RolloutOf(st, r, s.rollouts.Progress(r))
-}
-
-// describeRolloutWithWarnings adds what the status reports as problems.
-func (s *Server) describeRolloutWithWarnings(st *fsm.State, r *fsm.Rollout) api.Rollout {
-	out := s.describeRollout(st, r)
-	out.Warnings = clusterstatus.RolloutWarnings(st, s.proxy.Table(), r)
-	return out
-}
-
-// describeRoll describes a rolling deployment, with the judgement of its updated workers.
-func (s *Server) describeRoll(r *fsm.Roll) api.Roll {
-	return stateview.RollOf(s.replica.State().State, r, s.rollouts.Verdict(r))
 }

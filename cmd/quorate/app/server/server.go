@@ -19,8 +19,10 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/admin/control/history/eventlog"
 	"github.com/quorate/quorate/admin/control/history/scrub"
+	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/admin/control/rollout"
 	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/admin/control/status/clusterstatus"
@@ -70,19 +72,18 @@ type Options struct {
 
 // Server is one replica: its components and the state they share.
 type Server struct {
-	options       Options
-	cfg           *config.Config                // the configuration as loaded at startup
-	latestCfg     atomic.Pointer[config.Config] // the configuration as most recently loaded
-	configFile    configFile
-	localDigests  localconfig.Digests
-	drift         sharedsettings.Drift
-	deployCounts  atomic.Pointer[clusterstatus.DeployCounts]
-	openRules     atomic.Pointer[clusterstatus.OpenRules]
-	lastStatus    atomic.Pointer[clusterstatus.Memory]
-	settingsCache sharedsettings.Descriptions
-	log           *slog.Logger
-	applyLog      *logging.Sheet // batches the process log lines of one applied entry
-	start         time.Time
+	options      Options
+	cfg          *config.Config                // the configuration as loaded at startup
+	latestCfg    atomic.Pointer[config.Config] // the configuration as most recently loaded
+	configFile   configFile
+	localDigests localconfig.Digests
+	drift        sharedsettings.Drift
+	deployCounts atomic.Pointer[clusterstatus.DeployCounts]
+	openRules    atomic.Pointer[clusterstatus.OpenRules]
+	lastStatus   atomic.Pointer[clusterstatus.Memory]
+	log          *slog.Logger
+	applyLog     *logging.Sheet // batches the process log lines of one applied entry
+	start        time.Time
 
 	replica *raftnode.Replica
 	cluster wiring.Cluster // adapter through which the MCMP server uses the Raft replica
@@ -124,7 +125,6 @@ type Server struct {
 	accepting      atomic.Bool          // all listeners accept connections
 	stopping       atomic.Bool          // a graceful shutdown has started
 	recentSettings sharedsettings.Recent
-	settingsBodies sharedsettings.Bodies
 	hasState       atomic.Bool // the replica has a state to route with, though possibly a stale one
 	polls          readinessPolls
 	catchUp        catchUpState
@@ -135,9 +135,9 @@ type Server struct {
 	replaced       atomic.Bool              // a recovery has replaced this replica's cluster
 	diverged       chan raftnode.Divergence // has capacity 1, so that onDivergence does not block
 	lastChange     atomic.Pointer[api.Change]
-	lastTransfer   atomic.Pointer[raftnode.Moved] // the last leadership transfer requested through this replica
-	workers        workerView
-	trafficHistory func(context.Context) api.TrafficHistory // implements GET /api/v1/traffic; see newTrafficHandler
+	queries        *query.Service
+	control        *control.Control
+	operatorEntry  atomic.Uint64 // the index of the last entry with an operator's command
 	eventLog       *eventlog.Log
 	observations   *observations
 	scrubber       scrub.Scrubber

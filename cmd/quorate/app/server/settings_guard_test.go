@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -21,14 +22,16 @@ func TestChangeOfOutdatedSettingsIsRefused(t *testing.T) {
 		settings.NoContextStatus = status
 		commands := []fsm.Command{{Op: fsm.OpSettings, Settings: &settings}}
 		base.Guard(&commands[0])
-		_, err := operator{replica: s.replica, name: "lb1"}.proposeAtomically(t.Context(), base, commands, "ops", "cli:ops", false)
+		call, err := s.control.Begin(t.Context(), control.Caller{Name: "ops"}, api.ChangeSettings.Describe().Spec)
+		must(t, err)
+		_, err = call.Commit("", commands...)
 		return err
 	}
 	base := s.replica.State().State
 	if err := change(base, 410); err != nil {
 		t.Fatal(err)
 	}
-	// Package admin retries after exactly this refusal.
+	// Package control retries after exactly this refusal.
 	err := change(base, 421)
 	if refusal, ok := errors.AsType[*api.Refused](err); !ok || refusal.Detail != fsm.GuardFailed {
 		t.Errorf("the second change of the same settings: %v", err)

@@ -142,7 +142,7 @@ func TestPollingReadinessDelaysShutdown(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	s := startBlockingServer(t)
-	if s.handleStatus(); s.readyDelay() != 0 {
+	if s.queries.Status(); s.readyDelay() != 0 {
 		t.Errorf("delay %v without a poller, want 0", s.readyDelay())
 	}
 	testenv.Eventually(s.t, "the replica is ready", func() bool { return s.get(s.addresses.Admin, "/health/ready").StatusCode == 200 })
@@ -176,7 +176,7 @@ func TestSaturatedPoolIsAProblem(t *testing.T) {
 	t.Parallel()
 	s := startBlockingServer(t, "upstream.pool.max_connections=1")
 	s.block()
-	status := s.handleStatus()
+	status := s.queries.Status()
 	if !slices.ContainsFunc(status.Problems, func(p api.Problem) bool {
 		return p.Code == problem.PoolSaturated && p.Replica == "lb1" && strings.Contains(p.Detail, "worker w1") &&
 			strings.Contains(p.Detail, "upstream.pool.max_connections is 1")

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
@@ -11,16 +10,6 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/internal/textfmt"
 )
-
-// handleStatus implements GET /api/v1/status.
-func (s *Server) handleStatus() api.Status {
-	// Peer reports can be a second old, and many entries can be applied in a second, so request
-	// fresh ones.
-	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-	s.replica.Ask(ctx)
-	cancel()
-	return s.currentStatus()
-}
 
 // statusLine returns the first line of `quorate status`.
 func (s *Server) statusLine() string {
@@ -46,7 +35,7 @@ func (s *Server) currentStatus() api.Status {
 func (s *Server) statusInput() *clusterstatus.Input {
 	in := &clusterstatus.Input{
 		Raft:     s.replica.Status(),
-		View:     s.workers.view(),
+		View:     s.queries.View(),
 		State:    s.replica.State().State,
 		Previous: *s.lastStatus.Load(),
 		Self: api.Self{
@@ -79,29 +68,12 @@ func (s *Server) statusInput() *clusterstatus.Input {
 	in.Undeployed = s.proxy.Undeployed() // after the table, so that it has every undeployment that the table shows
 	in.RefusedHosts = s.proxy.RefusedHosts()
 	for _, r := range in.State.Rolls() {
-		in.Rolls = append(in.Rolls, s.describeRoll(r))
+		in.Rolls = append(in.Rolls, s.queries.Roll(r))
 	}
 	for _, r := range in.State.Rollouts() {
-		in.Rollouts = append(in.Rollouts, s.describeRollout(in.State, r))
+		in.Rollouts = append(in.Rollouts, s.queries.RolloutProgress(in.State, r))
 	}
 	automatic := stateview.CertificatesOf(in.State, in.Now, s.acme.store.Summary)
 	in.Certificates = append(automatic, s.certificates.DescribeFiles(in.Now)...)
 	return in
-}
-
-// statusAt implements GET /api/v1/status for an earlier point in time.
-func (s *Server) statusAt(moment string) (api.Status, error) {
-	p, err := s.routingAt(moment)
-	if err != nil {
-		return api.Status{}, err
-	}
-	in := &clusterstatus.PastInput{
-		Past:      p.Past,
-		Moment:    p.moment,
-		Notes:     append(p.warnings, p.Reached),
-		ClusterID: s.replica.ClusterID(),
-		Self:      api.Self{ID: s.replica.ID(), Name: s.cfg.Replica.Name},
-		Members:   s.eventLog.MembersAt(s.replica.Members(), p.Instant),
-	}
-	return clusterstatus.BuildPast(in), nil
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/history"
-	"github.com/quorate/quorate/admin/control/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode"
@@ -59,43 +57,4 @@ func lastArchivedState(dataDir string) (*fsm.State, error) {
 	}
 	state, _, err := r.StateAt(history.LastIndex(r))
 	return state, err
-}
-
-// awaitRaise returns the state once it has fsm.MinSchema. That takes about a second after the start of a new
-// cluster, or of one with older data and --finalize, unless a member holds it up.
-func (o operator) awaitRaise(ctx context.Context) (*fsm.State, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	for range syncutil.Every(ctx, 20*time.Millisecond) {
-		if s := o.replica.State().State; s.Schema() >= fsm.MinSchema {
-			return s, nil
-		}
-	}
-	return nil, &api.Refused{Detail: "nothing was changed, because " + clusterstatus.DescribePendingRaise(o.replica.Members())}
-}
-
-// finalizeUpgrade raises the log schema to the newest version.
-func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q api.FinalizeRequest) (out api.Finalized, err error) {
-	o.replica.AskPresent(ctx) // a replica may have been downgraded since its last report
-	now, _, err := o.read(ctx)
-	if err != nil {
-		return out, err
-	}
-	if out.From, out.To = now.Schema(), fsm.SchemaVersion; out.From == out.To {
-		return out, nil
-	}
-	if why := clusterstatus.WhyNotRaise(o.replica.Members(), fsm.SchemaVersion); why != "" {
-		return out, &api.Refused{Detail: why}
-	}
-	raise := fsm.Command{Op: fsm.OpSchema, Version: out.To}
-	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{raise}, by, source, q.DryRun)
-	if err != nil {
-		return out, err
-	}
-	raised := o.replica.State().State
-	if q.DryRun || raised.Schema() < out.To {
-		raised, _ = fsm.Preview(now, raise)
-	}
-	out.ServeWithoutSite = raised.Settings().ServeWithoutSite
-	return out, nil
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -19,9 +19,9 @@ func TestManagerPageShowsTheLocalViewOfAWorker(t *testing.T) {
 		}{{30, true, true}, {30, false, false}, {-1, true, false}} {
 			f.override(fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: c.load})
 			f.setReachable("w1", c.reachable)
-			got := f.workers.managerInfo(f.state().Node("w1"), f.replica.Members())
-			status, why := f.workers.view().StatusOf(got.Node)
-			wantEqual(t, fmt.Sprintf("%+v", c), got, admin.Seen{Node: f.proxy.Table().Node("w1").Record(), OK: c.ok, Status: status, Why: why})
+			got := f.queries.ManagerInfo(f.state().Node("w1"), f.replica.Members())
+			status, why := f.queries.View().StatusOf(got.Node)
+			wantEqual(t, fmt.Sprintf("%+v", c), got, query.Seen{Node: f.proxy.Table().Node("w1").Record(), OK: c.ok, Status: status, Why: why})
 		}
 	})
 }
@@ -29,17 +29,15 @@ func TestManagerPageShowsTheLocalViewOfAWorker(t *testing.T) {
 func TestViewHasTheProbesOfUncheckedWorkers(t *testing.T) {
 	withLeader(t, func(t *testing.T, f *fixture) {
 		f.addWorker("w1", "a")
-		view := f.workers.view()
+		view := f.queries.View()
 		wantEqual(t, "w1 is unchecked", view.Probes["w1"].Unchecked, true)
-		f.workers.addProbe(view, "w2")
-		wantEqual(t, "w2 is unknown", view.Probes["w2"].Unknown, true)
 	})
 }
 
 func TestWorkerListReusesUnchangedContexts(t *testing.T) {
 	withLeader(t, func(t *testing.T, f *fixture) {
 		f.addWorker("w1", "a")
-		first, second := f.workers.list().Workers[0], f.workers.list().Workers[0]
+		first, second := f.queries.Workers().Workers[0], f.queries.Workers().Workers[0]
 		wantEqual(t, "the lists share their contexts", &first.Contexts[0] == &second.Contexts[0], true)
 	})
 }
@@ -54,7 +52,7 @@ func TestStatusCountsWorkersAndListsCertificates(t *testing.T) {
 		wantEqual(t, "certificates", len(status.Certificates), 1)
 		wantEqual(t, "last change", *status.LastChange, api.Change{Index: f.replica.State().Index, Time: time.UnixMilli(f.state().Time()).UTC(),
 			Op: fsm.EventEnable, Route: "w2", Context: "/shop", Replica: status.LastChange.Replica, Detail: "a"})
-		_, err := f.statusAt("never")
+		_, err := f.queries.StatusAt("never")
 		wantError(t, err, "never")
 	})
 }

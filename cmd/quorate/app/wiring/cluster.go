@@ -45,15 +45,8 @@ func (c Cluster) State() *fsm.State { return c.Replica.State().State }
 // Read returns the latest state. Without a quorum it returns the local state and an upper bound on
 // its age.
 func (c Cluster) Read(ctx context.Context) (*fsm.State, time.Duration, error) {
-	state, err := c.Replica.Read(ctx)
-	if err == nil {
-		return state, 0, nil
-	}
-	age := time.Second // a leader is known but did not respond in time
-	if lost := c.Status().LostSince; !lost.IsZero() {
-		age = max(age, time.Since(lost))
-	}
-	return c.State(), age, nil
+	state, age := c.ReadLatest(ctx)
+	return state, age, nil
 }
 
 // InFlight returns the number of in-flight requests to a worker's context on all replicas. The

@@ -1,16 +1,13 @@
 package wiring
 
 import (
-	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
-	"golang.org/x/sync/errgroup"
 )
 
 // WorkersWorthAMove returns the unreachable workers for whose sake a floating IP address can move to a
@@ -33,20 +30,6 @@ func WorkersWorthAMove(t *route.Table, reachable func(fsm.JVMRoute) (bool, error
 		}
 	}
 	return workers
-}
-
-// AllRespond reports whether every worker passes a health check now. The last periodic check can precede
-// a partition by several seconds, so it does not show on which side a worker is.
-func AllRespond(ctx context.Context, workers []fsm.JVMRoute, check func(context.Context, fsm.JVMRoute) error) bool {
-	const timeout, maxParallel = 2 * time.Second, 32
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	var checks errgroup.Group
-	checks.SetLimit(maxParallel)
-	for _, r := range workers {
-		checks.Go(func() error { return check(ctx, r) })
-	}
-	return checks.Wait() == nil
 }
 
 // ProvisionalWorkers returns the workers that only the replica with the table t routes to.

@@ -1,11 +1,9 @@
 package wiring
 
 import (
-	"context"
 	"os"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/health"
@@ -32,20 +30,6 @@ func TestOnlyABrokenPathToAStoredWorkerIsWorthAMove(t *testing.T) {
 	if got := WorkersWorthAMove(table, reachable); !slices.Equal(got, []fsm.JVMRoute{"lost"}) {
 		t.Errorf("got %v, want only the lost worker", got)
 	}
-}
-
-func TestSilentWorkerDoesNotRespond(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		check := func(ctx context.Context, r fsm.JVMRoute) error {
-			if r == "silent" {
-				<-ctx.Done()
-			}
-			return ctx.Err()
-		}
-		if !AllRespond(t.Context(), []fsm.JVMRoute{"a", "b"}, check) || AllRespond(t.Context(), []fsm.JVMRoute{"a", "silent"}, check) {
-			t.Error("want true without the silent worker, and false with it")
-		}
-	})
 }
 
 func TestReplicaWaitsOnlyForProvisionalWorkersThatHaveSessions(t *testing.T) {
