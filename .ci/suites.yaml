@@ -250,7 +250,7 @@ changes:
   # Kinds of code that many packages contain.
 
   - subject: Goroutines or shared data
-    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, cmd/quorate/app/server, cmd/quorate/app/tls/autotls, internal/syncutil]
+    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, admin/control/*.go, admin/control/query, cmd/quorate/app/server, cmd/quorate/app/tls/autotls, internal/syncutil]
     suites: [test-race]
   - subject: A parser
     paths: [mcmp, proxy/http1, proxy/http2, proxy/ajp, proxy/wire, config, internal/ruletext, internal/grpcwire, raftnode/archive]

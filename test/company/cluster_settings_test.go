@@ -17,8 +17,14 @@ import (
 
 // requestSettings changes the settings through the admin API. It returns the body of a refusal, or "".
 func (c *cluster) requestSettings(s *fsm.Settings, force bool) (refusal string) {
-	text := sharedsettings.ToConfigWithWorkers(s, c.state()).Text()
-	return c.post(fmt.Sprintf("/api/v1/settings?force=%t", force), string(text))
+	shared := sharedsettings.ToConfigWithWorkers(s, c.state())
+	for i, r := range shared.Rules { // the model omits the status, which a file always has
+		shared.Rules[i].Status = http.StatusNotFound
+		if r.Action == "redirect" {
+			shared.Rules[i].Status = http.StatusFound
+		}
+	}
+	return c.post(fmt.Sprintf("/api/v1/settings?force=%t", force), string(shared.Text()))
 }
 
 // post sends a request to the admin API. It returns the body of an error response, or "".
