@@ -19,6 +19,7 @@ type RequestSearch struct {
 	Worker  string   `query:"worker" json:"-"`  // a worker that received the request, even in a failed attempt
 	Replica string   `query:"replica" json:"-"` // the replica that received the request
 	Client  string   `query:"client" json:"-"`  // an IP address or a network
+	User    string   `query:"user" json:"-"`    // a user name; searches only the [access log](requests.md#searching-the-access-log)
 	Path    string   `query:"path" json:"-"`    // a path prefix
 	ID      string   `query:"id" json:"-"`      // a request ID
 	Slower  string   `query:"slower" json:"-"`  // the minimum duration, such as `500ms`

@@ -25,7 +25,7 @@ type requestsPage struct {
 }
 
 // requestFilters lists the page's parameters that are also those of GET /api/v1/requests.
-var requestFilters = []string{"status", "outcome", "context", "worker", "replica", "client", "path", "slower", "since", "until", "limit", "top"}
+var requestFilters = []string{"status", "outcome", "context", "worker", "replica", "client", "user", "path", "slower", "since", "until", "limit", "top"}
 
 // isSnapshot reports whether the page's content must not be updated, because a list of completed requests
 // would move under the user's pointer.

@@ -20,7 +20,7 @@ import (
 const (
 	probeSize = 64 << 10  // what a step of the binary search reads
 	chunkSize = 1 << 20   // longer lines are not found
-	maxScan   = 256 << 20 // what a search reads of each file
+	maxScan   = 256 << 20 // what the search for an ID reads of each file
 )
 
 // TimeOf returns the start of a request, if quorate generated its ID. An ID from a trusted proxy has no time.
@@ -44,17 +44,24 @@ func IsID(text string) bool { return anyID.MatchString(text) }
 // LooksLikeID reports whether text is more likely the ID of a request than a host name.
 func LooksLikeID(text string) bool { return usualID.MatchString(text) }
 
-// FindInAccessLog searches an access log in the JSON format, and its uncompressed rotated files, for a
-// request. It returns nil if there is none. The result still contains the secrets of its line.
-func FindInAccessLog(ctx context.Context, file, id string) (*Request, error) {
-	r, err := findExactly(ctx, file, id)
-	if _, isULID := TimeOf(id); r == nil && isULID && id != strings.ToUpper(id) { // quorate's own IDs are in upper case
-		return findExactly(ctx, file, strings.ToUpper(id))
+// FindInAccessLog searches the access log and its uncompressed rotated files for a request. It returns nil if
+// there is none.
+func (s Source) FindInAccessLog(ctx context.Context, id string) (*Request, error) {
+	line, err := findExactly(ctx, s.AccessLog, id)
+	if _, isULID := TimeOf(id); line == nil && isULID && id != strings.ToUpper(id) { // quorate's own IDs are in upper case
+		line, err = findExactly(ctx, s.AccessLog, strings.ToUpper(id))
 	}
-	return r, err
+	if line == nil {
+		return nil, err
+	}
+	var l accessLine
+	if !json.Valid(line) || !l.parse(line) {
+		return nil, errors.New("the request's line is damaged")
+	}
+	return new(l.record(s.State)), nil
 }
 
-func findExactly(ctx context.Context, file, id string) (*Request, error) {
+func findExactly(ctx context.Context, file, id string) ([]byte, error) {
 	start, dated := TimeOf(id)
 	// A request can end in the file after the one in which it started.
 	names := append(rotatedSince(file, start), file)
@@ -66,7 +73,7 @@ func findExactly(ctx context.Context, file, id string) (*Request, error) {
 	for _, name := range names {
 		line, err := findLine(ctx, name, []byte(`"request_id":"`+id+`"`), start, dated)
 		if line != nil {
-			return parseLine(line)
+			return line, nil
 		}
 		problem = errors.Join(problem, err)
 	}
@@ -94,29 +101,15 @@ func rotatedSince(file string, start time.Time) (names []string) {
 // findLine returns the line that contains key. Lines are in the order in which their requests ended, so it
 // reads from the first one that ended after start. Without a time, it reads the end of the file.
 func findLine(ctx context.Context, name string, key []byte, start time.Time, dated bool) ([]byte, error) {
-	info, err := os.Stat(name)
-	if err != nil {
-		return nil, err
-	} else if !info.Mode().IsRegular() { // reading a pipe would block, or consume the log
-		return nil, fmt.Errorf("%s is not a regular file", name)
-	}
-	f, err := os.Open(name)
+	f, size, err := openRegular(name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	buf := make([]byte, chunkSize)
-	low, high := max(0, info.Size()-maxScan), info.Size()
+	low := max(0, size-maxScan)
 	if dated {
-		for low = 0; high-low > probeSize; {
-			middle := (low + high) / 2
-			n, _ := f.ReadAt(buf[:probeSize], middle)
-			if end := firstEnd(buf[:n]); !end.IsZero() && end.Before(start.Add(-time.Second)) {
-				low = middle
-			} else {
-				high = middle
-			}
-		}
+		low = seek(f, size, buf, func(end time.Time) bool { return !end.IsZero() && end.Before(start.Add(-disorder)) })
 	}
 	for at := low; at < low+maxScan && ctx.Err() == nil; {
 		n, err := f.ReadAt(buf, at)
@@ -138,35 +131,82 @@ func findLine(ctx context.Context, name string, key []byte, start time.Time, dat
 
 // firstEnd returns when the request of the first complete line ended, or zero if there is none.
 func firstEnd(text []byte) time.Time {
+	var l accessLine
 	for line := range bytes.Lines(text) {
-		if r, err := parseLine(line); err == nil && !r.Time.IsZero() {
-			return r.End()
+		if l.parse(line) {
+			return l.End()
 		}
 	}
 	return time.Time{}
 }
 
-func parseLine(line []byte) (*Request, error) {
-	var l struct {
-		Request
-		ID           string  `json:"request_id"`
-		Attempts     int     `json:"attempts"`
-		RouteWanted  string  `json:"route_wanted"`
-		RouteChanged bool    `json:"route_changed"`
-		Connect      Seconds `json:"connect_duration"`
-		Response     Seconds `json:"response_duration"`
-	}
-	if err := json.Unmarshal(line, &l); err != nil {
-		return nil, errors.New("the request's line is damaged")
-	}
-	r := l.Request
-	r.ID, r.SessionRoute, r.Failover, r.Stream = l.ID, l.RouteWanted, l.RouteChanged, r.Status == 101
-	if l.Attempts == 1 { // the log does not describe the attempts of a retried request
-		a := Attempt{Worker: r.Worker, Duration: r.Duration, Connect: l.Connect, Response: l.Response, Error: r.Error}
-		if r.ClosedBy != "quorate" && r.Status != 499 {
-			a.Status = r.Status
+// readBackwards calls visit for the lines of an access log and its uncompressed rotated files, newest first, until
+// it returns false. It skips most lines of requests that have ended after latest.
+func readBackwards(ctx context.Context, file string, latest time.Time, visit func(line []byte) bool) error {
+	buf := make([]byte, chunkSize)
+	for _, name := range slices.Backward(append(rotatedSince(file, time.Time{}), file)) {
+		isDone, err := readFileBackwards(ctx, name, buf, latest, visit)
+		if isDone || err != nil {
+			return err
 		}
-		r.Attempts = []Attempt{a}
 	}
-	return &r, nil
+	return nil
+}
+
+func readFileBackwards(ctx context.Context, name string, buf []byte, latest time.Time, visit func([]byte) bool) (isDone bool, _ error) {
+	f, size, err := openRegular(name)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	end := min(seek(f, size, buf, latest.After)+2*probeSize, size)
+	for end > 0 {
+		if ctx.Err() != nil {
+			return false, ctx.Err()
+		}
+		start := max(end-chunkSize, 0)
+		chunk := buf[:end-start]
+		if _, err := f.ReadAt(chunk, start); err != nil {
+			return false, fmt.Errorf("%s: %w", name, err)
+		}
+		end = start
+		if first := bytes.IndexByte(chunk, '\n') + 1; start > 0 && first < len(chunk) { // the next chunk has that whole line
+			end += int64(first)
+			chunk = chunk[first:]
+		}
+		for _, line := range slices.Backward(slices.Collect(bytes.Lines(chunk))) {
+			if !visit(line) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+func openRegular(name string) (f *os.File, size int64, err error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return nil, 0, err
+	}
+	if !info.Mode().IsRegular() { // reading a pipe would block, or consume the log
+		return nil, 0, fmt.Errorf("%s is not a regular file", name)
+	}
+	f, err = os.Open(name)
+	return f, info.Size(), err
+}
+
+// seek returns an offset that is at most probeSize before the first line whose request has not ended early. The
+// end is zero where no line can be read.
+func seek(f *os.File, size int64, buf []byte, isEarly func(end time.Time) bool) int64 {
+	low, high := int64(0), size
+	for high-low > probeSize {
+		middle := (low + high) / 2
+		n, _ := f.ReadAt(buf[:probeSize], middle)
+		if isEarly(firstEnd(buf[:n])) {
+			low = middle
+		} else {
+			high = middle
+		}
+	}
+	return low
 }

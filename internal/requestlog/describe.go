@@ -3,6 +3,7 @@ package requestlog
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +19,7 @@ import (
 // Cause explains in a few words what went wrong, or returns "" if nothing did.
 func (r *Request) Cause() string {
 	switch failedAttempt := slices.IndexFunc(r.Attempts, hasError); {
-	case r.Status == 499:
+	case r.Status == statusClientLeft:
 		return "the client disconnected before the response"
 	case r.Error != "":
 		return r.Error
@@ -48,7 +49,7 @@ func (r *Request) Outcome() string {
 		return strings.Join(textfmt.NonEmpty(r.connectionOutcome(), r.Cause()), ": ")
 	case r.Waiting != "":
 		return fmt.Sprintf("in flight for %s, waiting for: %s", r.Duration, r.Awaited())
-	case r.Status == 499:
+	case r.Status == statusClientLeft:
 		text = "no response"
 	case r.ClosedBy == "quorate" && r.Status >= 300 && !r.isFromWorker(), r.Worker == "":
 		text = fmt.Sprintf("%d from quorate", r.Status)
@@ -103,11 +104,37 @@ func (res *Result) Notes(zone *time.Location) (notes []string) {
 	for _, m := range res.Missing {
 		notes = append(notes, fmt.Sprintf("%s did not respond, so its requests are missing: %s", m.Replica, m.Error))
 	}
-	if !res.CompleteSince.IsZero() {
-		notes = append(notes, "Requests before "+textfmt.Time(res.CompleteSince, zone)+" may no longer be in memory")
-	}
+	notes = append(notes, res.describeLimits(zone)...)
 	if res.Estimated {
 		notes = append(notes, "The figures are estimates, partly from a sample of 1 in "+strconv.Itoa(sampleEvery)+" requests")
+	}
+	return notes
+}
+
+// describeLimits says how far back the replicas have searched, with one note for each reason.
+func (res *Result) describeLimits(zone *time.Location) (notes []string) {
+	var latest time.Time
+	byReason := map[string][]Limit{}
+	for _, l := range res.Limits {
+		byReason[l.Reason] = append(byReason[l.Reason], l)
+	}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		var names []string
+		for _, l := range byReason[reason] {
+			names = append(names, l.Replica)
+		}
+		slices.SortFunc(names, textfmt.Natural)
+		since := slices.MaxFunc(byReason[reason], func(a, b Limit) int { return a.Since.Compare(b.Since) }).Since
+		extent := "Searched only back to " + textfmt.Time(since, zone)
+		if since.IsZero() {
+			extent = "Not searched"
+		} else if since.After(latest) {
+			latest = since
+		}
+		notes = append(notes, extent+" on "+strings.Join(names, ", ")+": "+reason)
+	}
+	if res.CompleteSince.After(latest) { // a replica of 0.9.0 gives no reason
+		notes = append(notes, "Requests before "+textfmt.Time(res.CompleteSince, zone)+" may no longer be in memory")
 	}
 	return notes
 }

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
+
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -222,16 +224,17 @@ func TestFindInAccessLog(t *testing.T) {
 	}
 	write(file+".1", 0, 1000)
 	write(file, 1000, 2000)
-	if r, err := FindInAccessLog(t.Context(), file, "old"); r == nil || r.Duration < 1000*Seconds(time.Second) {
+	source := Source{AccessLog: file, State: fsm.New()}
+	if r, err := source.FindInAccessLog(t.Context(), "old"); r == nil || r.Duration < 1000*Seconds(time.Second) {
 		t.Errorf("an ID without a time must be found in the newest file first: %+v, %v", r, err)
 	}
 	for _, id := range []string{idOf(0), idOf(1), idOf(555), idOf(900), idOf(1001), idOf(1500), idOf(1999), "old"} {
-		if r, err := FindInAccessLog(t.Context(), file, strings.ToLower(id)); r == nil || r.ID != id || r.Worker != "w1" || r.Safe().Path != "/a" {
+		if r, err := source.FindInAccessLog(t.Context(), strings.ToLower(id)); r == nil || r.ID != id || r.Worker != "w1" || r.Path != "/a" {
 			t.Errorf("%s: got %+v, %v", id, r, err)
 		}
 	}
 	for _, id := range []string{idOf(-5), idOf(1900), idOf(5000), "ol"} {
-		if r, err := FindInAccessLog(t.Context(), file, id); r != nil || err != nil {
+		if r, err := source.FindInAccessLog(t.Context(), id); r != nil || err != nil {
 			t.Errorf("%s: got %+v, %v", id, r, err)
 		}
 	}

@@ -33,6 +33,7 @@ type Query struct {
 	kinds        []outcome.Kind
 	application  appid.ID
 	worker, path string
+	user         string // only the access log has it
 	encodedPath  string // the path as browsers send it
 	client       netip.Prefix
 	slower       time.Duration
@@ -68,6 +69,8 @@ func ParseQuery(v url.Values, replica string, now time.Time) (*Query, error) {
 	switch following := !q.cursor.IsZero(); {
 	case q.InFlight && (q.Top != "" || following || q.statuses != nil || q.kinds != nil):
 		return nil, &ParameterError{"in_flight", "true", "cannot be combined with a status, an outcome, ranking or following"}
+	case q.user != "" && (q.InFlight || q.Top != "" || following || q.onlyJudged):
+		return nil, &ParameterError{"user", q.user, "searches the access log, so omit --in-flight, --top, --follow and --judged"}
 	case !q.until.IsZero() && q.until.Before(q.Since):
 		return nil, &ParameterError{"until", v.Get("until"), "must not be before the start of the period"}
 	case q.Top != "" && following:
@@ -90,6 +93,8 @@ func (q *Query) set(name, value, replica string, now time.Time) (err error) {
 		q.elsewhere = value != replica
 	case "worker":
 		q.worker = value
+	case "user":
+		q.user = value
 	case "context":
 		q.application = appid.Parse(value)
 		path := string(q.application.Path)
@@ -200,11 +205,16 @@ func parseTime(value string, now time.Time) (time.Time, error) {
 
 // Matches reports whether q selects r. A request is in a period if it was running at any time in it.
 func (q *Query) Matches(r *Request) bool {
+	hasKind := q.kinds == nil || slices.Contains(q.kinds, r.Kind)
+	return hasKind && q.user == "" && q.matchesRecorded(r)
+}
+
+// matchesRecorded applies the filters for what both the memory and the access log record.
+func (q *Query) matchesRecorded(r *Request) bool {
 	end := r.End()
 	switch {
 	case q.elsewhere, q.ID != "" && !strings.EqualFold(r.ID, q.ID),
 		q.statuses != nil && !slices.ContainsFunc(q.statuses, func(s [2]int) bool { return s[0] <= r.Status && r.Status <= s[1] }),
-		q.kinds != nil && !slices.Contains(q.kinds, r.Kind),
 		q.onlyJudged && r.IsExcused(),
 		q.application.Path != "" && !q.selectsApplicationOf(r),
 		q.worker != "" && r.Worker != q.worker && !slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Worker == q.worker }),

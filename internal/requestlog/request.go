@@ -1,4 +1,4 @@
-// Package requestlog keeps a replica's recent requests in a fixed amount of memory, and searches them.
+// Package requestlog keeps a replica's recent requests in a fixed amount of memory, and searches them and the access log.
 // Its records contain no query string, path parameter, cookie or other header, apart from the host.
 package requestlog
 

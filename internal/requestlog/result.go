@@ -15,12 +15,22 @@ type Result struct {
 	Paths    []PathTotal `json:"paths,omitempty"` // the ranking; only with the parameter `top`
 	Matched  int         `json:"matched"`         // the number of matching requests, including those beyond the limit
 
-	// CompleteSince is set if matching requests that ended earlier may have been dropped from memory.
+	// CompleteSince is set if matching requests that ended earlier may be missing.
 	CompleteSince time.Time `json:"complete_since,omitzero"`
+	Limits        []Limit   `json:"limits,omitempty"`    // the replicas that have searched less than the whole period
 	Estimated     bool      `json:"estimated,omitempty"` // the ranking and the number of matches come partly from a sample
+
+	ByUser bool `json:"by_user,omitempty"` // the parameter `user` has been applied; a replica of 0.9.0 ignores it
 
 	Missing []Missing `json:"missing,omitempty"` // the replicas that did not respond
 	Next    string    `json:"next,omitempty"`    // the value of the parameter `after` that continues the search
+}
+
+// A Limit says how far back a replica has searched.
+type Limit struct {
+	Replica string    `json:"replica"`        // the name of the replica
+	Since   time.Time `json:"since,omitzero"` // the start of the searched period; absent if the replica could not search at all
+	Reason  string    `json:"reason"`         // why the search has ended there, for people
 }
 
 // Missing names a replica that did not respond.
@@ -108,10 +118,11 @@ func (res Result) From(replica string, q *Query) Result {
 // Merge combines the results of several replicas. The after argument is the parameter of the query. It
 // supplies the position of a replica that did not respond.
 func Merge(q *Query, after string, parts []Result) Result {
-	all, totals := Result{Requests: []Request{}}, pathTotals{}
+	all, totals := Result{Requests: []Request{}, ByUser: q.user != ""}, pathTotals{}
 	next, _ := url.ParseQuery(after)
 	for _, p := range parts {
 		all.Requests = append(all.Requests, p.Requests...)
+		all.Limits = append(all.Limits, p.Limits...)
 		all.Matched += p.Matched
 		all.Estimated = all.Estimated || p.Estimated
 		if p.CompleteSince.After(all.CompleteSince) {
@@ -128,6 +139,7 @@ func Merge(q *Query, after string, parts []Result) Result {
 	}
 	if n := len(all.Requests); n == q.Limit && all.Requests[n-1].End().After(all.CompleteSince) && q.Since.IsZero() {
 		all.CompleteSince = time.Time{} // the limit hides the dropped requests anyway
+		all.Limits = slices.DeleteFunc(all.Limits, func(l Limit) bool { return !l.Since.IsZero() })
 	}
 	all.Next = next.Encode()
 	return all

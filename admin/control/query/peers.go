@@ -17,6 +17,9 @@ const (
 	TopicRequests = "requests"
 	TopicRequest  = "request"
 	TopicCounters = "counters"
+
+	// TopicUserRequests is TopicRequests with the parameter user, which a replica of 0.9.0 would ignore.
+	TopicUserRequests = "user_requests"
 )
 
 // AskAll returns the results of all replicas, and names those that gave none.

@@ -30,20 +30,36 @@ func (s *Service) Requests(ctx context.Context, v url.Values) (requestlog.Result
 	if name := v.Get("replica"); name != "" && name != s.Startup.Replica.Name && !slices.ContainsFunc(s.Replica.Members(), func(m raftnode.Member) bool { return m.Name == name }) {
 		return requestlog.Result{}, api.InvalidRequestError{Field: "replica", Err: fmt.Errorf("no replica is named %.80q", name)}
 	}
-	parts, missing := AskAll[requestlog.Result](ctx, s.Replica, TopicRequests, v)
+	topic := TopicRequests
+	if v.Get("user") != "" {
+		topic = TopicUserRequests
+	}
+	parts, missing := AskAll[requestlog.Result](ctx, s.Replica, topic, v)
 	res := requestlog.Merge(q, v.Get("after"), parts)
 	res.Missing = append(missing, res.Missing...)
 	return res, nil
 }
 
 // SearchOwnRequests parses the query again, so that relative times refer to this replica's clock.
-func (s *Service) SearchOwnRequests(v url.Values) (requestlog.Result, error) {
+func (s *Service) SearchOwnRequests(ctx context.Context, v url.Values) (requestlog.Result, error) {
 	q, err := requestlog.ParseQuery(v, s.Startup.Replica.Name, time.Now())
 	if err != nil {
 		return requestlog.Result{}, err
 	}
-	q.ResolveSite(s.Proxy.Table().State())
-	return s.Proxy.Requests(q).From(s.Startup.Replica.Name, q), nil
+	if len(s.Startup.Traffic.Listeners) == 0 { // a witness has no requests to miss
+		return requestlog.Result{}, nil
+	}
+	return s.requestSource().Search(ctx, q), nil
+}
+
+func (s *Service) requestSource() requestlog.Source {
+	c := s.Startup.AccessLog
+	source := requestlog.Source{Replica: s.Startup.Replica.Name, Started: s.Started, Memory: s.Proxy.Requests, State: s.Proxy.Table().State(),
+		HasUsers: slices.Contains(c.Fields, "user")}
+	if s.AccessLog != nil && s.AccessLog.Format() == "json" && c.Output != "stdout" && c.Output != "stderr" {
+		source.AccessLog = c.Output
+	}
+	return source
 }
 
 type RequestQuery struct {
@@ -130,17 +146,14 @@ func (s *Service) findInAccessLog(ctx context.Context, id string) (*requestlog.R
 			why += ", or for " + at.Local().Format("02/Jan/2006:15:04:05")
 		}
 	default:
-		r, err := requestlog.FindInAccessLog(ctx, c.Output, id)
+		r, err := s.requestSource().FindInAccessLog(ctx, id)
 		if r != nil {
-			if !s.Replica.State().State.Knows(fsm.JVMRoute(r.SessionRoute)) && r.SessionRoute != r.Worker {
-				r.SessionRoute = ""
-			}
 			listener := slices.Index(s.Addresses.Traffic, r.Listener)
 			r.HTTPS = listener >= 0 && s.Startup.Traffic.Listeners[listener].TLS != nil
 			if r.Worker != "" && len(r.Attempts) == 0 {
-				return new(r.Safe()), []string{"The request was retried, but the access log has only its last worker"}
+				return r, []string{"The request was retried, but the access log has only its last worker"}
 			}
-			return new(r.Safe()), nil
+			return r, nil
 		}
 		if why = "not in " + c.Output; err != nil {
 			why = "its access log could not be searched: " + err.Error()

@@ -20,7 +20,7 @@ import (
 
 // freePlaceholders stand for values that are not the name of something that quorate knows.
 var freePlaceholders = strings.Fields(`FILE DIR TEXT TIME DURATION N NUMBER INDEX FROM TO PORT HOST:PORT ADDR ADDR,...
-	ADDRESS URL ID COOKIE HEADER CONDITION FRACTION FACTOR PERCENTAGES NETWORKS STRING NAME=VALUE duration int`)
+	ADDRESS URL ID USER COOKIE HEADER CONDITION FRACTION FACTOR PERCENTAGES NETWORKS STRING NAME=VALUE duration int`)
 
 // freeFlags have a placeholder such as NAME or PATH, but take a new name or a file.
 var freeFlags = []string{

@@ -55,7 +55,7 @@ var helpGroups = map[string][]helpGroup{
 	},
 	"requests": {
 		{commonFlags, "since until follow in-flight top limit"},
-		{"Filter flags", "context path status outcome slower worker client replica id judged"},
+		{"Filter flags", "context path status outcome slower worker client user replica id judged"},
 	},
 	"rollout start": {
 		{commonFlags, "to to-workers steps interval manual no-wait reason"},

@@ -32,9 +32,10 @@ func requestsCommand(g *cmdutil.Globals) *cobra.Command {
 		Use:     "requests",
 		Short:   "List recent or running requests on all replicas",
 		GroupID: cmdutil.GroupInspect,
-		Long: `Searches the memory of all replicas, which needs neither the access log nor a
-quorum. Failed and slow requests are kept longer than successful ones. The
-newest request is printed last. Requires the drain role.`,
+		Long: `Searches the memory of all replicas, which needs no quorum. For earlier
+requests, it searches the access logs that are JSON files. A note says how far
+back it has looked, if that is less than the period. The newest request is
+printed last. Requires the drain role.`,
 		Example: `  quorate requests --outcome failed --since 10m
   quorate requests --context /shop --slower 2s --follow
   quorate requests --in-flight --worker app-1
@@ -87,6 +88,7 @@ newest request is printed last. Requires the drain role.`,
 		{"worker", "filter by `WORKER`, including failed attempts"},
 		{"replica", "filter by the `REPLICA` that received the request"},
 		{"client", "filter by client `ADDRESS` or network"},
+		{"user", "filter by the `USER` in the access log"},
 		{"path", "filter by path `PREFIX`"},
 		{"id", "filter by request `ID`"},
 		{"slower", "show only requests that took at least this `DURATION`"},
@@ -154,7 +156,11 @@ func searchRequests(ctx context.Context, g *cmdutil.Globals, v url.Values) (requ
 	if err := endpoint.DecodeQuery(v, &q); err != nil {
 		return requestlog.Result{}, nil, exit.Usage(err)
 	}
-	return api.SearchRequests.Call(ctx, g.Client, q)
+	res, raw, err := api.SearchRequests.Call(ctx, g.Client, q)
+	if err == nil && strings.TrimSpace(q.User) != "" && !res.ByUser {
+		err = textfmt.WithHint(fmt.Errorf("%s cannot filter by user", g.Client.Addr), "Upgrade that replica, or select an upgraded one with --addr")
+	}
+	return res, raw, err
 }
 
 func printRequestResult(g *cmdutil.Globals, res *requestlog.Result, raw []byte, v url.Values) {

@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net/url"
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 // The topics of the queries that replicas send to each other.
@@ -24,8 +26,8 @@ const (
 // handlePeerQuery implements raftnode.Config.Query.
 func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.RawMessage) (any, error) {
 	switch topic {
-	case query.TopicRequests:
-		return decodeAndCall(body, s.queries.SearchOwnRequests)
+	case query.TopicRequests, query.TopicUserRequests:
+		return decodeAndCall(body, func(v url.Values) (requestlog.Result, error) { return s.queries.SearchOwnRequests(ctx, v) })
 	case query.TopicRequest:
 		return decodeAndCall(body, func(q query.RequestQuery) (api.RequestReport, error) { return s.queries.FindOwnRequest(ctx, q), nil })
 	case topicIdle:
