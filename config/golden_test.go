@@ -118,4 +118,4 @@ func TestStarterGolden(t *testing.T) {
 }
 
 // Regenerate the page with `go test ./config -rewrite`.
-func TestReferencePage(t *testing.T) { golden.File(t, "../docs/configuration.md", Reference()) }
+func TestReferencePage(t *testing.T) { golden.File(t, "../docs/configuration.md", referencePage()) }

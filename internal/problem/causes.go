@@ -1,11 +1,6 @@
 package problem
 
-import (
-	"fmt"
-	"strings"
-
-	"github.com/quorate/quorate/internal/worker/outcome"
-)
+import "github.com/quorate/quorate/internal/worker/outcome"
 
 // Causes of problems, as returned by `GET /api/v1/status`. Those of ApplicationFailing are CauseHostClaimed and the names of outcomes.
 const (
@@ -79,23 +74,4 @@ func For(code, cause string) Kind {
 		}
 	}
 	return k
-}
-
-// causeTable returns the remedies for the causes of a code as a Markdown table, or "" if it has none.
-func causeTable(code string) string {
-	var rows strings.Builder
-	for _, c := range causes {
-		if c.code != code {
-			continue
-		}
-		name := "`" + c.cause + "`"
-		if c.effect != noEffect {
-			name += " *(" + strings.Join(c.effect.labels(), ", ") + ")*"
-		}
-		fmt.Fprintf(&rows, "| %s | %s |\n", name, For(code, c.cause).fullAdvice())
-	}
-	if rows.Len() == 0 {
-		return ""
-	}
-	return "\n| Cause | Remedy |\n|---|---|\n" + rows.String()
 }

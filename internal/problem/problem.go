@@ -3,10 +3,7 @@
 // API and docs/problems.md.
 package problem
 
-import (
-	"fmt"
-	"strings"
-)
+import "strings"
 
 // Problem codes, as returned by `GET /api/v1/status`. They are a stable interface.
 const (
@@ -383,30 +380,3 @@ func (k Kind) Markdown(led bool) string {
 }
 
 func (k Kind) fullAdvice() string { return strings.TrimSpace(k.Do + " " + k.Change) }
-
-// Markdown returns the reference of all problem codes for docs/problems.md, with one section per code.
-func Markdown() string {
-	sections := make([]string, len(kinds))
-	for i, k := range kinds {
-		class, advice := strings.Join(append([]string{string(k.Severity)}, k.effect.labels()...), ", "), k.fullAdvice()
-		if k.Steps != "" {
-			advice += " [Details](" + k.Steps + ")"
-		}
-		sections[i] = fmt.Sprintf("## `%s`\n\n%s *(%s)*\n\n%s\n", k.Code, k.Meaning, class, advice) + causeTable(k.Code)
-	}
-	return strings.Join(sections, "\n")
-}
-
-// labels returns the words for an effect in docs/problems.md.
-func (e effect) labels() (list []string) {
-	if e != noEffect {
-		list = append(list, "unhealthy")
-	}
-	if e&onClients != 0 {
-		list = append(list, "clients")
-	}
-	if e&onCluster != 0 {
-		list = append(list, "cluster")
-	}
-	return list
-}

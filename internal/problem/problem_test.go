@@ -65,7 +65,7 @@ func TestAdviceWithoutALeader(t *testing.T) {
 
 // docs/problems.md matches the table: `go test ./internal/problem -rewrite` writes it.
 func TestDocumentationMatchesTable(t *testing.T) {
-	golden.Section(t, "../../docs/problems.md", "<!-- problem codes: generated from internal/problem -->", Markdown())
+	golden.Section(t, "../../docs/problems.md", "<!-- problem codes: generated from internal/problem -->", referencePage())
 }
 
 // A broken application makes the cluster unhealthy, but must not block the maintenance of the replicas.
