@@ -77,7 +77,8 @@ func (s Source) Search(ctx context.Context, q *Query) Result {
 	res.CompleteSince = time.Time{}
 	if reason != "" && (!isAllThatExists || !q.Since.IsZero() || res.Matched == 0) {
 		res.CompleteSince = since.UTC()
-		res.Limits = []Limit{{Replica: s.Replica, Since: res.CompleteSince, Reason: reason}}
+		wholeSecond := res.CompleteSince.Add(time.Second - 1).Truncate(time.Second) // so that --until leaves no gap
+		res.Limits = []Limit{{Replica: s.Replica, Since: wholeSecond, Reason: reason}}
 	}
 	return res.From(s.Replica, q)
 }

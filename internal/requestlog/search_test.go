@@ -71,10 +71,10 @@ func TestSearchReadsTheAccessLogAndItsRotatedFiles(t *testing.T) {
 	writeLog(t, s.AccessLog, 10_000, 19_999, map[int]string{10_000: slow, 15_000: slow, 16_000: `,"status":504,"closed_by":"quorate"`, 17_000: `,"status":500`})
 	for _, c := range []struct{ query, ids, notes string }{
 		{"slower=2s", "r15000 r10000 r0", ""},
-		{"slower=2s&since=24h", "r15000 r10000 r0", "Searched only back to 2026-11-24 12:00:01 UTC on lb1: " + logStarts},
+		{"slower=2s&since=24h", "r15000 r10000 r0", "Searched only back to 2026-11-24 12:00:02 UTC on lb1: " + logStarts},
 		{"slower=2s&since=3h", "r15000 r10000", ""},
 		{"slower=2s&since=3h&until=2h", "r10000", ""},
-		{"slower=2s&since=3h&limit=1", "r15000", "Searched only back to 2026-11-24 16:10:01 UTC on lb1: " + limitReached},
+		{"slower=2s&since=3h&limit=1", "r15000", "Searched only back to 2026-11-24 16:10:02 UTC on lb1: " + limitReached},
 		{"user=ann+%22a%22", "r5000", ""},
 		{"outcome=failed", "r17000 r16000", ""},
 		{"outcome=worker_error", "r17000", ""},
