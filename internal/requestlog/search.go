@@ -78,6 +78,9 @@ func (s Source) Search(ctx context.Context, q *Query) Result {
 	if reason != "" && (!isAllThatExists || !q.Since.IsZero() || res.Matched == 0) {
 		res.CompleteSince = since.UTC()
 		wholeSecond := res.CompleteSince.Add(time.Second - 1).Truncate(time.Second) // so that --until leaves no gap
+		if reason == timeUsedUp {
+			reason += wholeSecond.Format(time.RFC3339)
+		}
 		res.Limits = []Limit{{Replica: s.Replica, Since: wholeSecond, Reason: reason}}
 	}
 	return res.From(s.Replica, q)
@@ -86,7 +89,7 @@ func (s Source) Search(ctx context.Context, q *Query) Result {
 // Reasons for which a search ends early.
 const (
 	limitReached = "enough requests match. To see earlier ones, use --limit or --until"
-	timeUsedUp   = "the access log is too large for one search. To continue, pass that time to --until"
+	timeUsedUp   = "the access log is too large for one search. To continue, use --until "
 	logStarts    = "the access log and its uncompressed rotated files have no earlier requests"
 )
 
