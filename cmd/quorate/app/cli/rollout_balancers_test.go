@@ -68,7 +68,7 @@ func TestRolloutStatusRejectsAnUnknownBalancer(t *testing.T) {
 
 func TestBalancerOnAnOlderReplicaSuggestsAnUpgrade(t *testing.T) {
 	reject := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, `{"code": "invalid_request", "detail": "unknown field \"balancer\"", "field": "balancer"}`, http.StatusBadRequest)
+		http.Error(w, `{"code": "unknown_field", "detail": "unknown field \"balancer\"", "field": "balancer"}`, http.StatusBadRequest)
 	})
 	runOffline("rollout pause /shop --balancer stage --addr "+clitest.Stubs{clitest.On(api.PauseRollout, reject)}.Start(t)).want(t, 2, "older version")
 }

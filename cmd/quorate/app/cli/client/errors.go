@@ -69,8 +69,7 @@ func (c *Client) hintFor(e *endpoint.Error) string {
 		return "Try again when `quorate health` succeeds, or use a token from admin.tokens_file"
 	case endpoint.UnknownEndpoint, endpoint.UnknownParameter, "": // every supported release sends a code
 		return hintOlderReplica
-	}
-	if e.Field != "" && e.Detail == fmt.Sprintf("unknown field %q", e.Field) { // this error has no code of its own
+	case endpoint.UnknownField:
 		return hintOlderReplica + ". Upgrade it, or select an upgraded replica with --addr"
 	}
 	return e.Hint
