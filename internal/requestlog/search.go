@@ -59,6 +59,7 @@ func (s Source) Search(ctx context.Context, q *Query) Result {
 		since = time.Now() // the memory has no user names
 	}
 	isFull := len(res.Requests) == q.Limit && res.Requests[q.Limit-1].End().After(since)
+	isAllThatExists := !hasDropped
 	var reason string
 	switch {
 	case !since.After(q.Since):
@@ -71,9 +72,9 @@ func (s Source) Search(ctx context.Context, q *Query) Result {
 		reason = "the memory has no earlier requests. To keep them, set access_log.output to a file, and use the json format"
 	default:
 		since, reason = s.addFromAccessLog(ctx, q, since, hasDropped, &res)
+		isAllThatExists = reason == logStarts
 	}
 	// Without a period, the start of the process or of its log is only worth a note if nothing else is shown.
-	isAllThatExists := reason == logStarts || (!hasDropped && (s.AccessLog == "" || isFull || q.Top != "" || q.onlyJudged))
 	res.CompleteSince = time.Time{}
 	if reason != "" && (!isAllThatExists || !q.Since.IsZero() || res.Matched == 0) {
 		res.CompleteSince = since.UTC()
