@@ -30,6 +30,8 @@ type Drain struct {
 	// ForeignNames lists further names of the application's workers that it leaves out, because they
 	// [belong to another site](workers.md#application-maintenance).
 	ForeignNames []string `json:"foreign_names,omitempty"`
+	// Applications lists the applications that a drain, hold or release concerns. Its dry run lists the same.
+	Applications []string `json:"applications,omitempty"`
 	// Unserved lists the applications that would be left without a worker for new sessions. Only a dry
 	// run has it.
 	Unserved []string `json:"unserved,omitempty"`

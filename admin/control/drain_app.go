@@ -7,7 +7,6 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
-	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // POST /api/v1/contexts/{drain|hold|release} changes an application on all workers, including those
@@ -62,27 +61,6 @@ func checkAppRelease(st *fsm.State, id appid.ID) error {
 	if len(st.AppHolds()) > 0 {
 		err.Hint = "`quorate status` lists the drains and holds, with the commands that release them"
 	}
-	return err
-}
-
-// checkOneApplication returns an error if a change on all workers has no host, and would affect several sites.
-func checkOneApplication(st *fsm.State, op fsm.Op, q *api.IntentRequest) error {
-	id := q.Selector()
-	if id.Host != "" || q.AllNames || appHoldOf(st, id) != nil {
-		return nil
-	}
-	choices := appid.SitesAt(st, id.Path)
-	if op == fsm.OpRelease {
-		choices = heldAt(st, id.Path)
-		if len(choices) > 0 && len(endedBy(st, choices[0])) == len(choices) {
-			return nil
-		}
-	}
-	if len(choices) < 2 {
-		return nil
-	}
-	err := endpoint.Errorf(endpoint.InvalidRequest, "%s", appid.Ambiguous(id, appid.Strings(choices))).In("context")
-	err.Hint = "To select all of them, add --all-names"
 	return err
 }
 

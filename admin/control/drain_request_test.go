@@ -53,8 +53,8 @@ func TestDrainRespondsWhenIdleOrAtItsTimeout(t *testing.T) {
 			a.Cluster.DrainProgress = func(fsm.JVMRoute, appid.ID) api.Drain {
 				return api.Drain{InFlight: c.inFlight, Idle: time.Since(began).Seconds()}
 			}
-			r := a.Call("POST /api/v1/workers/app-1/"+c.action, c.body)
-			apitest.WantBody(r, api.Drain{InFlight: c.inFlight, Idle: c.want.Seconds()})
+			r := a.Call("POST /api/v1/workers/app-2/"+c.action, c.body)
+			apitest.WantBody(r, api.Drain{InFlight: c.inFlight, Idle: c.want.Seconds(), Applications: []string{"/api", "/shop"}})
 		})
 	}
 }

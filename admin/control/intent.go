@@ -28,9 +28,7 @@ func resolveIntent(q *api.IntentRequest, st *fsm.State, route fsm.JVMRoute, op f
 	if route != "" {
 		return checkWorkerChange(st, route, op, q)
 	}
-	if h := appHoldOf(st, id); h != nil {
-		q.Alias = h.Alias
-	}
+	q.Alias = storedHost(st, id)
 	return checkAppChange(st, op, q)
 }
 
@@ -71,9 +69,10 @@ func (c *Call) planIntent(route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) (
 	if q.ForZone && route == "" {
 		return nil, api.InvalidField("for_zone", "for_zone applies only to a worker: omit it, or name a worker")
 	}
+	asked := *q // the commands can add its host
 	commands := c.intentCommands(c.state, route, op, q)
 	if route == "" {
-		if err := cmp.Or(c.checkScope(commands), checkOneApplication(c.state, op, q)); err != nil {
+		if err := cmp.Or(c.checkScope(commands), checkOneApplication(c.state, op, &asked), checkCanBeHeldApart(c.state, op, &asked)); err != nil {
 			return nil, err
 		}
 	}
@@ -101,6 +100,7 @@ func withIntentAdvice(err error, op fsm.Op, q *api.IntentRequest) error {
 func (c *Call) describeIntent(change *whatif.Change, q *api.IntentRequest) api.Drain {
 	route, isRelease := change.Commands[0].Route, change.Commands[0].Op == fsm.OpRelease
 	d := c.drained(c.request, route, q)
+	d.Applications = applicationsOf(c.state, route, q.Selector())
 	if route == "" {
 		setNames(&d, c.state, q.Selector())
 	}
@@ -129,7 +129,7 @@ func (c *Control) UnservedWithout(worker, path, alias string, others ...string) 
 // intentCommands returns the commands for a drain, hold or release.
 func (c *Call) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) []fsm.Command {
 	if route == "" {
-		return appCommands(st, op, q)
+		return applicationCommands(st, op, q)
 	}
 	command := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if q.ForZone {

@@ -1,6 +1,7 @@
 package appid
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,6 +78,9 @@ func Exists(s *fsm.State, id ID) bool {
 	if IsListed(s, id) {
 		return true
 	}
+	if id.Host == "*" { // it names only the workers for all hosts
+		return false
+	}
 	all := recentAt(s, id.Path)
 	if len(all) == 0 {
 		return slices.ContainsFunc(s.Settings().Applications, func(a fsm.Application) bool { return a.Context == string(id.Path) && len(a.Hosts) == 0 })
@@ -106,18 +110,26 @@ func All(s *fsm.State) (list []ID) {
 	return list
 }
 
-// SitesAt returns a selector for each site that has an application at a path, or that is declared there. A worker
-// for all hosts is no site of its own. Neither is any other if aliases are ignored.
+// SitesAt returns a selector for each site that has an application at a path, or that is declared there. If no worker
+// has the path, the workers that have recently left count.
+//
+// The workers for all hosts are a site of their own only if they share their requests with no site by alias. If
+// aliases are ignored, all workers without a declared site form one.
 func SitesAt(s *fsm.State, path fsm.Path) (list []ID) {
-	var deployments []Deployment
-	for _, n := range s.Nodes() {
-		deployments = append(deployments, SitesOf(s, n, path)...)
+	var named, merged []Deployment
+	for _, d := range presentOrRecentAt(s, path) {
+		if s.AreSiteHosts(d.Aliases) || (s.Settings().UseAlias != "false" && !d.hasAlias("*")) {
+			named = append(named, d)
+		} else {
+			merged = append(merged, d)
+		}
 	}
-	deployments = filter(deployments, func(d Deployment) bool {
-		return s.AreSiteHosts(d.Aliases) || (s.Settings().UseAlias != "false" && !d.hasAlias("*"))
-	})
-	for _, site := range groupBySite(deployments) {
+	for _, site := range groupBySite(named) {
 		list = append(list, ID{site.host, path})
+	}
+	isByAlias := func(d Deployment) bool { return !s.AreSiteHosts(d.Aliases) }
+	if len(merged) > 0 && !slices.ContainsFunc(named, isByAlias) {
+		list = append(list, ID{merged[0].SelectorHost(), path})
 	}
 	for _, site := range s.Settings().Sites {
 		if site.Path == string(path) {
@@ -126,6 +138,26 @@ func SitesAt(s *fsm.State, path fsm.Path) (list []ID) {
 	}
 	slices.SortFunc(list, ID.Compare)
 	return slices.Compact(list)
+}
+
+func presentOrRecentAt(s *fsm.State, path fsm.Path) (list []Deployment) {
+	for _, n := range s.Nodes() {
+		list = append(list, SitesOf(s, n, path)...)
+	}
+	if list == nil {
+		for _, d := range recentAt(s, path) {
+			list = append(list, d.Deployment)
+		}
+	}
+	return list
+}
+
+// SelectorHost returns the host name that selects the deployment.
+func (d Deployment) SelectorHost() string {
+	if d.hasAlias("*") {
+		return "*"
+	}
+	return cmp.Or(d.MainHost(), DefaultHost)
 }
 
 // HTTPBalancers returns the balancers that have a worker for requests. TCP workers do not count.

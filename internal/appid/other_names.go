@@ -46,7 +46,9 @@ func OtherNames(s *fsm.State, id ID) (own, foreign []string) {
 	}
 	// Staging and production can have the same aliases, and any unlisted name can then lead to the other one.
 	hasEnvironments := len(balancers) > 1 && slices.ContainsFunc(s.Settings().Rules, selectsBalancerByHost)
-	isShared := slices.ContainsFunc(others, func(d recent) bool { return IsSiteName(id.Host) || d.hasAlias("*") })
+	isShared := slices.ContainsFunc(others, func(d recent) bool {
+		return !s.AreSiteHosts(d.Aliases) && (IsSiteName(id.Host) || d.hasAlias("*"))
+	})
 	if foreign == nil && !isShared && !hasEnvironments {
 		own = sortedSet(append(own, fsm.AnyName))
 	}
@@ -64,10 +66,11 @@ func (d recent) isNamed(host string) bool {
 }
 
 // isPartOf reports whether the deployment only shares the requests of the application with these names and balancers.
+// Beside a site name, a worker for all hosts is an application of its own.
 func (d recent) isPartOf(names, balancers []string) bool {
 	listed := fsm.ListedNames(d.Aliases)
 	hasOtherName := slices.ContainsFunc(listed, func(name string) bool { return !slices.Contains(names, name) })
-	return slices.Contains(balancers, d.balancer) && !hasOtherName && (len(listed) > 0 || d.hasAlias("*"))
+	return slices.Contains(balancers, d.balancer) && !hasOtherName && (len(listed) > 0 || (d.hasAlias("*") && len(names) == 0))
 }
 
 func selectsBalancerByHost(r fsm.Rule) bool { return r.Balancer != "" && len(r.Hosts) > 0 }

@@ -102,7 +102,12 @@ func (h *heldApp) coversHost(t *Table, host string, s *contextFilter, g *pathGro
 	if hostname.Matches(h.hosts, host) && !h.yieldsTo(t, host, s, g) {
 		return true
 	}
-	return isDeployed && t.admitsOnlyHeld(s, g, h)
+	if isDeployed {
+		return t.admitsOnlyHeld(s, g, h)
+	}
+	// Stock servers serve the names that nobody lists, and are often stopped during maintenance.
+	_, isListed := t.aliasForHost(host)
+	return h.coversAnyName && isStockName(h.hosts[0]) && !isListed
 }
 
 // isWithinContext reports whether path is in the context, comparing whole segments. Unlike in a
