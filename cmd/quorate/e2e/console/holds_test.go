@@ -5,6 +5,7 @@ package console
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -97,5 +98,43 @@ func TestCheckConsoleHoldsAnApplicationWithAStaticWorker(t *testing.T) {
 		b.waitText("Released")
 		b.click("Close")
 		e2ekit.CheckHostStatus(t, c, "localhost", http.StatusOK)
+	}
+}
+
+// Only alpha.example has /cart, and beta.example has /. Both have /pay, as a static worker has for all hosts.
+func TestCheckConsoleHoldsOnlyTheApplicationOfARow(t *testing.T) {
+	t.Parallel()
+	c := startSingle(t)
+	startOnSite(c, "alpha-1", "alpha.example", "/cart", "/pay")
+	startOnSite(c, "beta-1", "beta.example", "/", "/pay")
+	url := fmt.Sprint("http://127.0.0.1:", e2ekit.StartStubWorkers(t, 1)[0])
+	c.Must(expectOutput(c, 0, "static-1", "workers", "add", "static-1", "--url", url, "--context", "/pay"))
+	c.AwaitWorkersUp("static-1")
+	b := startBrowser(t)
+	b.open(c.Replicas[0].Admin, "/applications")
+	checkRefused := func(after, want string) {
+		t.Helper()
+		for _, name := range []string{"alpha.example/cart", "beta.example/cart", "alpha.example/pay", "beta.example/pay", "other.example/pay"} {
+			host, path, _ := strings.Cut(name, "/")
+			if got := fetchFromSite(c, host, "/"+path+"/x"); (got == http.StatusServiceUnavailable) != (name == want) {
+				t.Errorf("after %s, %s responds with %d", after, name, got)
+			}
+		}
+	}
+	for row, refused := range map[string]string{"alpha.example/cart": "alpha.example/cart", "*/pay": "other.example/pay", "beta.example/pay": "beta.example/pay"} {
+		for _, action := range []string{"Hold", "Drain"} {
+			b.click(action + "… " + row)
+			b.waitText(action+" "+row+" on all workers", "Equivalent command")
+			b.click(action)
+			b.waitText("stays in effect until you release it")
+			b.click("Close")
+			checkRefused(action+" "+row, refused)
+			b.waitTrue("one row in maintenance", "() => [...document.querySelectorAll('#matrix tbody tr')].filter(row => row.innerText.includes('Maintenance')).length === 1")
+			b.click("Release… "+row, "Maintenance")
+			b.click("Release")
+			b.waitText("Released")
+			b.click("Close")
+			checkRefused("the release of "+row, "")
+		}
 	}
 }
