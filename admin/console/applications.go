@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/internal/worker/outcome"
 )
@@ -70,13 +71,13 @@ func (a *application) Name() string {
 	return a.Host + a.Path
 }
 
-// HoldAlias returns the host name for a drain or hold on all workers. The workers for all hosts have no name of their
-// own, but share the requests of the application at their path, which the path alone selects.
-func (a *application) HoldAlias() string {
-	if a.Alias == "*" {
-		return ""
+// SelectorHost returns the host name with which an action names exactly this application: that of its identity, or *
+// for the workers for all hosts. Any other application needs one only if it shares its path.
+func (a *application) SelectorHost() string {
+	if a.Host == "" && slices.Contains(a.Aliases, "*") && !fsm.Path(a.Path).IsTCP() {
+		return "*"
 	}
-	return a.Alias
+	return cmp.Or(a.Host, a.Alias)
 }
 
 // ContextPath returns the path that the workers have registered.

@@ -31,7 +31,6 @@ type workerPage struct {
 // workerAppRow is an application on a worker's page, with the targets of its buttons.
 type workerAppRow struct {
 	workerApp
-	Alias   string     // the host name for a drain or hold
 	Release api.Intent // set if the application has a drain or hold
 }
 
@@ -87,7 +86,7 @@ func (c *Console) loadWorker(q *request) (any, error) {
 	fit, p.Pager = paginate(q, fit, maxWorkerApps)
 	holds := c.Status().Workers.Holds
 	for _, app := range fit {
-		row := workerAppRow{workerApp: app, Alias: distinguishingHost(p.Worker, app.Context)}
+		row := workerAppRow{workerApp: app}
 		if app.Hold != nil {
 			row.Release = releaseOf(holds, p.Worker, app.Context)
 		}

@@ -9,17 +9,6 @@ import (
 // A worker can have the same path on several sites. An action without a host name would cover all of
 // them, and a release without one would also end the holds of other sites.
 
-// distinguishingHost returns the host name of a worker's application if the worker has its path on
-// several sites, and otherwise "".
-func distinguishingHost(w *api.Worker, c *api.Context) string {
-	for i := range w.Contexts {
-		if other := &w.Contexts[i]; other != c && other.Path == c.Path {
-			return c.Host
-		}
-	}
-	return ""
-}
-
 // releaseOf returns the drain or hold to release for a worker's application, which must have one.
 func releaseOf(holds []api.Intent, w *api.Worker, c *api.Context) api.Intent {
 	target := api.Intent{Route: w.Route, Context: c.Path, Alias: c.Host, Hold: *c.Hold}
