@@ -87,6 +87,23 @@ function startPage(page) {
   for (const name of page.querySelectorAll('input[name=by]')) name.value = remembered()
   const form = page.querySelector('form')
   if (form) showCommand(form)
+  if (form?.querySelector('.plan')) showPlan(form)
+}
+
+// showPlan shows the applications that the replica finds for a drain, hold or release, and makes the form and its
+// command name them as the replica does. An error is left for the submission to report.
+async function showPlan(form) {
+  const [method, path] = form.dataset.send.split(' ')
+  const { context, alias } = form.elements
+  const headers = { 'X-Quorate-Request': '1' }
+  const body = JSON.stringify({ context: context.value, alias: alias.value })
+  const response = await fetch(path + '?dry_run=true', { method, headers, body }).catch(() => null)
+  if (!response?.ok) return
+  const plan = await response.json()
+  context.value = plan.context
+  alias.value = plan.alias ?? alias.value
+  form.querySelector('.plan').textContent = `This applies only to ${plan.applications.join(', ')}.`
+  showCommand(form)
 }
 
 // remembered stores or returns the name that the user entered. Browser storage can be unavailable.

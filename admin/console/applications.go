@@ -36,6 +36,7 @@ type applicationsPage struct {
 type application struct {
 	*api.Context        // the application as reported by its first worker
 	Alias        string // a host name to tell it apart; set only if other virtual hosts have the same path
+	unnamedAlias string // the Alias of the workers without a site at the same path, with which those for all hosts share their requests
 	contextPath  string // set if Path is that of a declared site, and the context is outside it
 	Total, Takes int    // number of workers that run the application, and of those accepting new sessions
 
@@ -75,7 +76,7 @@ func (a *application) Name() string {
 // for the workers for all hosts. Any other application needs one only if it shares its path.
 func (a *application) SelectorHost() string {
 	if a.Host == "" && slices.Contains(a.Aliases, "*") && !fsm.Path(a.Path).IsTCP() {
-		return "*"
+		return cmp.Or(a.unnamedAlias, "*")
 	}
 	return cmp.Or(a.Host, a.Alias)
 }
@@ -212,6 +213,7 @@ func applicationsOn(fleets []*fleet, list *api.Workers, recent api.RecentTraffic
 // addDistinguishingAliases sets Alias in the applications that share their path with another one.
 func addDistinguishingAliases(all []*application) {
 	users := make(map[string]int, len(all)) // by path
+	unnamed := map[string]string{}          // by path
 	for _, a := range all {
 		users[a.Path]++
 		if a.contextPath != "" {
@@ -221,7 +223,13 @@ func addDistinguishingAliases(all []*application) {
 	for _, a := range all {
 		if users[a.Path] > 1 && len(a.Aliases) > 0 {
 			a.Alias = cmp.Or(a.Host, a.Aliases[0])
+			if a.Host == "" && a.Alias != "*" {
+				unnamed[a.Path] = a.Alias
+			}
 		}
+	}
+	for _, a := range all {
+		a.unnamedAlias = unnamed[a.Path]
 	}
 }
 

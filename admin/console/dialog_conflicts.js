@@ -54,6 +54,7 @@ function switchForm(form, current) {
     earlier.hidden = false
   }
   showCommand(current)
+  if (current.querySelector('.plan')) showPlan(current)
   current.querySelector('[autofocus]')?.focus()
 }
 

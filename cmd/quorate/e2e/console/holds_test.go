@@ -108,7 +108,7 @@ func TestCheckConsoleHoldsOnlyTheApplicationOfARow(t *testing.T) {
 	startOnSite(c, "alpha-1", "alpha.example", "/cart", "/pay")
 	startOnSite(c, "beta-1", "beta.example", "/", "/pay")
 	url := fmt.Sprint("http://127.0.0.1:", e2ekit.StartStubWorkers(t, 1)[0])
-	c.Must(expectOutput(c, 0, "static-1", "workers", "add", "static-1", "--url", url, "--context", "/pay"))
+	c.Must(expectOutput(c, 0, "static-1", "workers", "add", "static-1", "--url", url, "--context", "/pay", "--alias", "*"))
 	c.AwaitWorkersUp("static-1")
 	b := startBrowser(t)
 	b.open(c.Replicas[0].Admin, "/applications")
@@ -124,7 +124,7 @@ func TestCheckConsoleHoldsOnlyTheApplicationOfARow(t *testing.T) {
 	for row, refused := range map[string]string{"alpha.example/cart": "alpha.example/cart", "*/pay": "other.example/pay", "beta.example/pay": "beta.example/pay"} {
 		for _, action := range []string{"Hold", "Drain"} {
 			b.click(action + "… " + row)
-			b.waitText(action+" "+row+" on all workers", "Equivalent command")
+			b.waitText(action+" "+row+" on all workers", "This applies only to "+row+".")
 			b.click(action)
 			b.waitText("stays in effect until you release it")
 			b.click("Close")
