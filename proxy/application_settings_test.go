@@ -78,7 +78,7 @@ func TestVerifiedUpstreamsCloseWithTheWorker(t *testing.T) {
 	}
 	for _, wantOpen := range []bool{true, false} {
 		for _, u := range []*upstream{lax, shared} {
-			c, err := u.pool.OpenMatching(pool.Criteria{}, nil, func() bool { return false })
+			c, err := u.pool.Open(pool.Criteria{}, nil, func() bool { return false })
 			if err == nil {
 				u.pool.Drop(c, false)
 			}

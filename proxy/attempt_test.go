@@ -83,7 +83,7 @@ func TestCounterpartsOfAnObsoleteUpstreamAreClosed(t *testing.T) {
 		} else {
 			r.workers.upstream(w) // returns to the registered configuration
 		}
-		if _, err := r.workers.verifiedUpstream(w, u, "none").pool.OpenMatching(pool.Criteria{}, nil, nil); err != pool.ErrClosed {
+		if _, err := r.workers.verifiedUpstream(w, u, "none").pool.Open(pool.Criteria{}, nil, nil); err != pool.ErrClosed {
 			t.Errorf("removed %t, other verification: got %v", removed, err)
 		}
 		if _, f := x.attempt.reserveConn(r.workers.http2Upstream(w, u), h2pool.Criteria{}); f == nil || f.err != pool.ErrClosed || f.unsent == removed {

@@ -156,7 +156,7 @@ func TestConnectionsFromBeforeARestart(t *testing.T) {
 		var all sync.WaitGroup
 		for range before {
 			all.Go(func() {
-				if c, err := pool.OpenMatching(sameName, over, nil); err == nil {
+				if c, err := pool.Open(sameName, over, nil); err == nil {
 					t.Errorf("got a connection: %v", c)
 				}
 			})

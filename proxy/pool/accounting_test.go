@@ -113,9 +113,9 @@ func (h *holders) run(r *rapid.T, p *Pool, script []string) {
 			}
 			switch step {
 			case "get":
-				mine = p.Get()
+				mine = p.Get(Criteria{})
 			case "open":
-				c, err := p.Open(nil, nil)
+				c, err := p.Open(Criteria{}, nil, nil)
 				if err != nil {
 					r.Errorf("Open: %v", err)
 				}
@@ -123,7 +123,7 @@ func (h *holders) run(r *rapid.T, p *Pool, script []string) {
 			default:
 				cancel := make(chan struct{})
 				time.AfterFunc(100*time.Microsecond, func() { close(cancel) })
-				c, err := p.Open(cancel, nil)
+				c, err := p.Open(Criteria{}, cancel, nil)
 				if err != nil && !errors.Is(err, ErrGone) {
 					r.Errorf("Open: %v", err)
 				}

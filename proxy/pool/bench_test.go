@@ -23,7 +23,7 @@ func benchmarkPool(b *testing.B, n int) *Pool {
 func BenchmarkGetPut(b *testing.B) {
 	p := benchmarkPool(b, 64)
 	for b.Loop() {
-		p.Put(p.Get(), -1)
+		p.Put(p.Get(Criteria{}), -1)
 	}
 }
 
@@ -31,7 +31,7 @@ func BenchmarkGetPutParallel(b *testing.B) {
 	p := benchmarkPool(b, 64)
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			p.Put(p.Get(), -1)
+			p.Put(p.Get(Criteria{}), -1)
 		}
 	})
 }
@@ -39,7 +39,7 @@ func BenchmarkGetPutParallel(b *testing.B) {
 func BenchmarkOpenDrop(b *testing.B) {
 	p := benchmarkPool(b, 0)
 	for b.Loop() {
-		c, err := p.Open(nil, nil)
+		c, err := p.Open(Criteria{}, nil, nil)
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -67,7 +67,7 @@ func TestSilentAddress(t *testing.T) {
 func TestBlackHole(t *testing.T) {
 	address := newBlackHole(t)
 	p := newPool(t, Config{Address: address, ConnectTimeout: 50 * time.Millisecond})
-	_, err := p.Open(nil, nil)
+	_, err := p.Open(Criteria{}, nil, nil)
 	if isDialError(t, err); !isTimeout(err) {
 		t.Errorf("got %v", err)
 	}

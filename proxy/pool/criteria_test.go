@@ -40,7 +40,7 @@ func TestServerNamesShareTheQueueFairly(t *testing.T) {
 	client.InsecureSkipVerify = true
 	w := newWorker(t, "127.0.0.1:0", server)
 	p := newPool(t, Config{Address: w.address(), TLS: client, MaxIdle: -1, MaxConnections: 1, ConnectTimeout: time.Minute})
-	held, err := p.OpenMatching(Criteria{ServerName: "a.example"}, nil, nil)
+	held, err := p.Open(Criteria{ServerName: "a.example"}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestServerNamesShareTheQueueFairly(t *testing.T) {
 		done := make(chan opened, 1)
 		queued = append(queued, done)
 		go func() {
-			c, err := p.OpenMatching(Criteria{ServerName: name}, nil, nil)
+			c, err := p.Open(Criteria{ServerName: name}, nil, nil)
 			done <- opened{c, err}
 		}()
 		wantStats(t, p, Stats{Open: 1, Waiting: i + 1})
@@ -77,7 +77,7 @@ func TestIdleLimitAppliesToEachServerName(t *testing.T) {
 		p := newPool(t, Config{Address: w.address(), TLS: client, MaxIdle: 1, ConnectTimeout: time.Minute, DefaultIdle: time.Hour})
 		var conns []*Conn
 		for i := range 2 * names {
-			c, err := p.OpenMatching(Criteria{ServerName: strconv.Itoa(i%names) + ".example"}, nil, nil)
+			c, err := p.Open(Criteria{ServerName: strconv.Itoa(i%names) + ".example"}, nil, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -91,7 +91,7 @@ func TestIdleLimitAppliesToEachServerName(t *testing.T) {
 		wantStats(t, p, Stats{Open: 2 * names, Idle: 2 * names})
 		p.Sweep(time.Now())
 		wantStats(t, p, Stats{Open: want, Idle: want})
-		if c := p.GetMatching(Criteria{ServerName: strconv.Itoa(names-1) + ".example"}); c != conns[len(conns)-1] {
+		if c := p.Get(Criteria{ServerName: strconv.Itoa(names-1) + ".example"}); c != conns[len(conns)-1] {
 			t.Errorf("with %d names, the most recent connection was closed", names)
 		} else {
 			p.Put(c, -1)

@@ -18,7 +18,7 @@ func TestRefusedConnectionIsDialError(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	w.listener.Close()
 	p := newPool(t, Config{Address: w.address()})
-	_, err := p.Open(nil, nil)
+	_, err := p.Open(Criteria{}, nil, nil)
 	if d := isDialError(t, err); d.Handshake || !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("got %v", err)
 	}
@@ -31,7 +31,7 @@ func TestRefusedConnectionIsDialError(t *testing.T) {
 func TestBadAddress(t *testing.T) {
 	for _, address := range []string{"", "worker", "worker:http", "worker:70000", "::1:80"} {
 		p := newPool(t, Config{Address: address})
-		_, err := p.Open(nil, nil)
+		_, err := p.Open(Criteria{}, nil, nil)
 		var bad *net.AddrError
 		if isDialError(t, err); !errors.As(err, &bad) {
 			t.Errorf("%q: %v", address, err)
@@ -45,7 +45,7 @@ func TestNoDescriptorLeft(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address()})
 	restore := testenv.LimitOpenFiles(t, 3)
-	_, err := p.Open(nil, nil)
+	_, err := p.Open(Criteria{}, nil, nil)
 	restore()
 	if isDialError(t, err); !oserr.Is(err, syscall.EMFILE) {
 		t.Fatalf("got %v", err)
@@ -68,7 +68,7 @@ func TestHandshakeTakesTooLong(t *testing.T) {
 	}
 	defer l.Close()
 	p := newPool(t, Config{Address: l.Addr().String(), TLS: &tls.Config{ServerName: "worker"}, ConnectTimeout: shortConnectTimeout})
-	_, err = p.Open(nil, nil)
+	_, err = p.Open(Criteria{}, nil, nil)
 	if d := isDialError(t, err); !d.Handshake || !isTimeout(err) {
 		t.Errorf("got %v", err)
 	}
@@ -80,7 +80,7 @@ func TestCertificateNotTrusted(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", server)
 	client.ServerName = "other.example"
 	p := newPool(t, Config{Address: w.address(), TLS: client})
-	_, err := p.Open(nil, nil)
+	_, err := p.Open(Criteria{}, nil, nil)
 	var name x509.HostnameError
 	if d := isDialError(t, err); !d.Handshake || !errors.As(err, &name) {
 		t.Errorf("got %v", err)
@@ -95,7 +95,7 @@ func TestVerifyConnectionIsTheCallers(t *testing.T) {
 	refused := errors.New("not this one")
 	client.VerifyConnection = func(tls.ConnectionState) error { return refused }
 	p := newPool(t, Config{Address: w.address(), TLS: client})
-	if _, err := p.Open(nil, nil); !errors.Is(err, refused) {
+	if _, err := p.Open(Criteria{}, nil, nil); !errors.Is(err, refused) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -116,7 +116,7 @@ func TestDialsWorkerOverTLS(t *testing.T) {
 			}
 			echoByte(t, c, "1")
 			p.Put(c, -1)
-			if p.Get() != c {
+			if p.Get(Criteria{}) != c {
 				t.Fatal("not kept")
 			}
 			echoByte(t, c, "2")
@@ -148,7 +148,7 @@ func TestTicketsAreNotUnexpectedBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.Sweep(time.Now())
-	if p.Get() != c {
+	if p.Get(Criteria{}) != c {
 		t.Fatal("closed for its tickets")
 	}
 	echoByte(t, c, "1")

@@ -156,7 +156,7 @@ func newPool(t testing.TB, c Config) *Pool {
 
 func open(t testing.TB, p *Pool) *Conn {
 	t.Helper()
-	c, err := p.Open(nil, nil)
+	c, err := p.Open(Criteria{}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func openAsync(t testing.TB, p *Pool, cancel <-chan struct{}, gone func() bool) 
 	before := p.Stats().Waiting
 	done := make(chan opened, 1)
 	go func() {
-		c, err := p.Open(cancel, gone)
+		c, err := p.Open(Criteria{}, cancel, gone)
 		done <- opened{c, err}
 	}()
 	testenv.Eventually(t, "somebody waiting", func() bool { return p.Stats().Waiting > before })

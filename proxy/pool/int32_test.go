@@ -9,7 +9,7 @@ import (
 // 32-bit platform.
 func TestExchangeCountSaturates(t *testing.T) {
 	p, _ := newTrustedPool(t)
-	c := p.GetFor(false)
+	c := p.Get(Criteria{Once: false})
 	c.Exchanges = math.MaxInt - 2
 	p.Put(c, -1)
 	for range 3 {

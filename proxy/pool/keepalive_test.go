@@ -16,7 +16,7 @@ func newTrustedPool(t *testing.T) (*Pool, *worker) {
 	for range 2 {
 		echoByte(t, c, "1")
 		p.Put(c, -1)
-		if p.GetFor(false) != c {
+		if p.Get(Criteria{Once: false}) != c {
 			t.Fatal("another connection")
 		}
 	}
@@ -27,7 +27,7 @@ func newTrustedPool(t *testing.T) (*Pool, *worker) {
 // wantOnceConn checks that a non-retryable request gets the connection c.
 func wantOnceConn(t *testing.T, p *Pool, c *Conn, why string) {
 	t.Helper()
-	got := p.GetFor(true)
+	got := p.Get(Criteria{Once: true})
 	if got != c {
 		t.Errorf("%s: got %p, want %p", why, got, c)
 	}
@@ -48,7 +48,7 @@ func TestNonRetryableRequestNeedsProvenKeepAlive(t *testing.T) {
 	echoByte(t, c, "1")
 	p.Put(c, -1)
 	wantOnceConn(t, p, nil, "after one answer")
-	if got := p.Get(); got != c || !got.Doubtful {
+	if got := p.Get(Criteria{}); got != c || !got.Doubtful {
 		t.Fatalf("a request that may be repeated got %p, want %p, which is doubtful", got, c)
 	}
 	echoByte(t, c, "2")
@@ -63,7 +63,7 @@ func TestIdleOpenConnectionProvesKeepAlive(t *testing.T) {
 	echoByte(t, first, "1")
 	p.Put(first, -1)
 	p.advanceClock(closeDelay)
-	second, err := p.OpenFor(true, nil, nil)
+	second, err := p.Open(Criteria{Once: true}, nil, nil)
 	if err != nil || second == first {
 		t.Fatalf("got %p, %v, want a new connection", second, err)
 	}
@@ -76,7 +76,7 @@ func TestIdleOpenConnectionProvesKeepAlive(t *testing.T) {
 // it gives non-retryable requests only connections that have carried fewer responses.
 func TestResponseLimitIsLearned(t *testing.T) {
 	p, _ := newTrustedPool(t)
-	c := p.GetFor(true)
+	c := p.Get(Criteria{Once: true})
 	c.Exchanges = 3
 	p.Drop(c, false)
 	p.Closed(c, true)
@@ -86,11 +86,11 @@ func TestResponseLimitIsLearned(t *testing.T) {
 	wantOnceConn(t, p, c, "two answers")
 	c.Exchanges = 3
 	wantOnceConn(t, p, nil, "three answers")
-	if p.Get() != nil {
+	if p.Get(Criteria{}) != nil {
 		t.Error("a request that may be repeated tries it at once")
 	}
 	p.advanceClock(closeDelay)
-	if p.Get() != c {
+	if p.Get(Criteria{}) != c {
 		t.Error("a request that may be repeated does not try it again")
 	}
 }
@@ -146,7 +146,7 @@ func TestSilentIdleTimeout(t *testing.T) {
 
 func TestAdvertisedIdleTimeoutIsTrusted(t *testing.T) {
 	p, _ := newTrustedPool(t)
-	c := p.Get()
+	c := p.Get(Criteria{})
 	p.Put(c, 20)
 	p.advanceClock(17 * time.Second)
 	wantOnceConn(t, p, c, "three seconds before its end")
@@ -159,7 +159,7 @@ func TestFullPoolEvictsForNonRetryableRequest(t *testing.T) {
 	echoByte(t, c, "1")
 	p.Put(c, -1)
 	for range 3 {
-		next, err := p.OpenFor(true, nil, nil)
+		next, err := p.Open(Criteria{Once: true}, nil, nil)
 		if err != nil || next == c {
 			t.Fatalf("got %p, %v, want a new connection", next, err)
 		}
@@ -175,7 +175,7 @@ func TestReturnedConnectionSkipsIneligibleWaiter(t *testing.T) {
 	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: g.lookup, MaxIdle: -1})
 	all := make(chan *Conn, 1)
-	go func() { c, _ := p.Open(nil, nil); all <- c }()
+	go func() { c, _ := p.Open(Criteria{}, nil, nil); all <- c }()
 	<-g.asked
 	g.answers <- lookupResult{list: loopback}
 	used := <-all
@@ -185,7 +185,7 @@ func TestReturnedConnectionSkipsIneligibleWaiter(t *testing.T) {
 	p.resolver.list = nil // clear the cached addresses, so that further dials block in the lookup
 	p.mu.Unlock()
 	once := make(chan opened, 1)
-	go func() { c, err := p.OpenFor(true, nil, nil); once <- opened{c, err} }()
+	go func() { c, err := p.Open(Criteria{Once: true}, nil, nil); once <- opened{c, err} }()
 	testenv.Eventually(t, "it waits", func() bool { return p.Stats().Waiting == 1 })
 	any := openAsync(t, p, nil, nil)
 	p.Put(used, -1)

@@ -21,7 +21,7 @@ func TestOnlyResumeReturnsPinnedConnection(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: 0, IdleTimeout: time.Minute})
 	c := newPinnedConn(t, p, -1)
-	if p.Get() != nil {
+	if p.Get(Criteria{}) != nil {
 		t.Fatal("Get returns it")
 	}
 	if other := open(t, p); other == c {

@@ -196,16 +196,9 @@ func New(c Config) *Pool {
 
 func (p *Pool) elapsed() time.Duration { return time.Since(p.epoch) }
 
-// Get returns the most recently used idle connection, closing any expired ones that it encounters.
-// If there is none, it returns nil and the caller should call Open.
-func (p *Pool) Get() *Conn { return p.GetFor(false) }
-
-// GetFor is like Get. The once argument is true for a request that must not be retried; GetFor then
-// returns only a connection that the worker is known to keep open.
-func (p *Pool) GetFor(once bool) *Conn { return p.GetMatching(Criteria{Once: once}) }
-
-// GetMatching is like Get, but returns only a connection that meets the criteria.
-func (p *Pool) GetMatching(want Criteria) *Conn {
+// Get returns the most recently used idle connection that meets the criteria, closing any expired
+// ones that it encounters. If there is none, it returns nil and the caller should call Open.
+func (p *Pool) Get(want Criteria) *Conn {
 	now := p.elapsed()
 	for {
 		p.mu.Lock()

@@ -12,7 +12,7 @@ import (
 func TestNewestFirst(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1})
-	if c := p.Get(); c != nil {
+	if c := p.Get(Criteria{}); c != nil {
 		t.Fatal("a new pool has a connection")
 	}
 	a, b := open(t, p), open(t, p)
@@ -24,7 +24,7 @@ func TestNewestFirst(t *testing.T) {
 	p.Put(a, -1)
 	p.Put(b, -1)
 	for i, want := range []*Conn{b, a} {
-		c := p.Get()
+		c := p.Get(Criteria{})
 		if c != want {
 			t.Fatalf("connection %d is not the one put last", i)
 		}
@@ -91,19 +91,19 @@ func TestIdleLimitFollowsKeepAliveTimeout(t *testing.T) {
 			c := open(t, p)
 			for _, s := range test.keepAlives {
 				p.Put(c, s)
-				if p.Get() != c {
+				if p.Get(Criteria{}) != c {
 					t.Fatal("a connection was not kept")
 				}
 			}
 			p.Put(c, never)
 			const margin = 400 * time.Millisecond // allows for a slow host
 			p.advanceClock(test.want - margin)
-			if p.Get() != c {
+			if p.Get(Criteria{}) != c {
 				t.Fatalf("too old before %v", test.want)
 			}
 			p.Put(c, never)
 			p.advanceClock(test.want)
-			if p.Get() != nil {
+			if p.Get(Criteria{}) != nil {
 				t.Fatalf("not too old after %v", test.want)
 			}
 			wantStats(t, p, Stats{})
@@ -128,7 +128,7 @@ func TestGetSkipsExpiredConnection(t *testing.T) {
 	p.Put(long, 60)
 	p.Put(short, 6)
 	p.advanceClock(10 * time.Second)
-	if p.Get() != long {
+	if p.Get(Criteria{}) != long {
 		t.Fatal("not the one that may idle for long")
 	}
 	wantStats(t, p, Stats{Open: 1})
@@ -155,7 +155,7 @@ func TestSweepClosesExpiredAndSurplusConnections(t *testing.T) {
 		wantStats(t, p, Stats{Open: 3, Idle: 3})
 		p.Sweep(time.Now().Add(9 * time.Second))
 		wantStats(t, p, Stats{Open: 2, Idle: 2})
-		if p.Get() != c[2] || p.Get() != c[0] {
+		if p.Get(Criteria{}) != c[2] || p.Get(Criteria{}) != c[0] {
 			t.Error("not the ones that may idle for longer, in their order")
 		}
 	})
@@ -171,7 +171,7 @@ func TestSweepClosesExpiredAndSurplusConnections(t *testing.T) {
 			p.Sweep(time.Now())
 			return p.Stats() == Stats{Open: 2, Idle: 2}
 		})
-		if p.Get() != c[2] || p.Get() != c[0] {
+		if p.Get(Criteria{}) != c[2] || p.Get(Criteria{}) != c[0] {
 			t.Error("not the ones that are open, in their order")
 		}
 	})
@@ -184,7 +184,7 @@ func TestSweepClosesExpiredAndSurplusConnections(t *testing.T) {
 			p.Sweep(time.Now())
 			return p.Stats() == Stats{Open: 1, Idle: 1}
 		})
-		if p.Get() != c[1] {
+		if p.Get(Criteria{}) != c[1] {
 			t.Error("not the silent one")
 		}
 	})
@@ -196,14 +196,14 @@ func TestSweepClosesExpiredAndSurplusConnections(t *testing.T) {
 		p.Sweep(time.Now())
 		wantStats(t, p, Stats{Open: 6, Idle: 6}) // the surplus connections are kept for now, in case the burst repeats
 		for range 3 {                            // keep three of the six connections in use
-			a, b, c := p.Get(), p.Get(), p.Get()
+			a, b, c := p.Get(Criteria{}), p.Get(Criteria{}), p.Get(Criteria{})
 			p.Put(c, -1)
 			p.Put(b, -1)
 			p.Put(a, -1)
 			p.Sweep(time.Now())
 		}
 		wantStats(t, p, Stats{Open: 3, Idle: 3})
-		if p.Get() != c[5] {
+		if p.Get(Criteria{}) != c[5] {
 			t.Error("the newest is not there any more")
 		}
 		p.Put(c[5], -1)
@@ -236,7 +236,7 @@ func TestBytesAreCounted(t *testing.T) {
 	echoByte(t, c, "2")
 	p.Put(c, -1)
 	check(2, 2)
-	c = p.Get()
+	c = p.Get(Criteria{})
 	if c.Before != 2 {
 		t.Errorf("Before is %d, want 2", c.Before)
 	}
@@ -250,7 +250,7 @@ func TestCloseLetsActiveRequestsFinish(t *testing.T) {
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 2})
 	idle, used := open(t, p), open(t, p)
 	p.Put(idle, -1)
-	if p.Get() != idle {
+	if p.Get(Criteria{}) != idle {
 		t.Fatal("not kept")
 	}
 	waiting := openAsync(t, p, nil, nil)
@@ -258,7 +258,7 @@ func TestCloseLetsActiveRequestsFinish(t *testing.T) {
 	if _, err := receive(t, waiting); err != ErrClosed {
 		t.Errorf("who waits gets %v", err)
 	}
-	if _, err := p.Open(nil, nil); err != ErrClosed {
+	if _, err := p.Open(Criteria{}, nil, nil); err != ErrClosed {
 		t.Errorf("who comes later gets %v", err)
 	}
 	echoByte(t, used, "1") // a request in flight can finish
@@ -290,7 +290,7 @@ func TestCloseClosesWhatIdles(t *testing.T) {
 	p.Put(b, -1)
 	p.Close()
 	wantStats(t, p, Stats{})
-	if p.Get() != nil {
+	if p.Get(Criteria{}) != nil {
 		t.Error("a closed pool gives connections")
 	}
 }
@@ -300,7 +300,7 @@ func TestNoAllocation(t *testing.T) {
 	var sent, received atomic.Int64
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, Sent: &sent, Received: &received})
 	p.Put(open(t, p), 20)
-	if n := testing.AllocsPerRun(1000, func() { p.Put(p.Get(), 20) }); n != 0 {
+	if n := testing.AllocsPerRun(1000, func() { p.Put(p.Get(Criteria{}), 20) }); n != 0 {
 		t.Errorf("Get and Put allocate %v times", n)
 	}
 	if n := testing.AllocsPerRun(100, func() { p.Sweep(time.Now()) }); n != 0 {

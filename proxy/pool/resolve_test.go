@@ -93,12 +93,12 @@ func TestFirstDialLooksUp(t *testing.T) {
 	n := &fakeResolver{}
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: n.lookup})
 	n.set(errNoName)
-	_, err := p.Open(nil, nil)
+	_, err := p.Open(Criteria{}, nil, nil)
 	if isDialError(t, err); !errors.Is(err, errNoName) || err.Error() != "dial tcp: lookup worker: no such host" {
 		t.Errorf("got %v", err)
 	}
 	n.set(nil)
-	if _, err = p.Open(nil, nil); err == nil || err.Error() != "dial tcp: lookup worker: no such host" {
+	if _, err = p.Open(Criteria{}, nil, nil); err == nil || err.Error() != "dial tcp: lookup worker: no such host" {
 		t.Errorf("without an address: %v", err)
 	}
 	n.set(nil, "127.0.0.1")
@@ -140,7 +140,7 @@ func TestAddressIsKeptWhileReachable(t *testing.T) {
 	if n.count() != 2 {
 		t.Fatalf("asked %d times, want 2", n.count())
 	}
-	if p.Get() != c {
+	if p.Get(Criteria{}) != c {
 		t.Error("the order of the answers made it close a connection")
 	}
 	if c := open(t, p); remote(c) != one.address() {
@@ -154,7 +154,7 @@ func TestAddressIsKeptWhileReachable(t *testing.T) {
 		t.Error("the address that answers is not noted")
 	}
 	two.listener.Close()
-	_, err := p.Open(nil, nil)
+	_, err := p.Open(Criteria{}, nil, nil)
 	if isDialError(t, err); !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("got %v", err)
 	}
@@ -174,7 +174,7 @@ func TestErrorOfTheUsableAddress(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err := p.Open(nil, nil); !oserr.Is(err, syscall.ECONNREFUSED) {
+	if _, err := p.Open(Criteria{}, nil, nil); !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -229,7 +229,7 @@ func TestFailedDialTriggersEarlyLookup(t *testing.T) {
 	n := &fakeResolver{}
 	n.set(nil, "127.0.0.2")
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: n.lookup})
-	if _, err := p.Open(nil, nil); !oserr.Is(err, syscall.ECONNREFUSED) {
+	if _, err := p.Open(Criteria{}, nil, nil); !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Fatalf("got %v", err)
 	}
 	n.set(nil, "127.0.0.1")

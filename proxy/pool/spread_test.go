@@ -35,7 +35,7 @@ func TestSpreadFollowsDNS(t *testing.T) {
 	if got := countRequests(t, p, 100); got["127.0.0.1"] < 49 || got["127.0.0.2"] < 49 || p.Stats().Open != 2 {
 		t.Errorf("requests %v on %d connections, want an even split on 2", got, p.Stats().Open)
 	}
-	if n := testing.AllocsPerRun(100, func() { p.Put(p.Get(), -1) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { p.Put(p.Get(Criteria{}), -1) }); n != 0 {
 		t.Errorf("%v allocations per request", n)
 	}
 
@@ -83,7 +83,7 @@ func TestSpreadSkipsFailedHandshake(t *testing.T) {
 // addressOf returns the address of the connection that a request of the client gets.
 func addressOf(t *testing.T, p *Pool, client netip.Addr) netip.Addr {
 	t.Helper()
-	c, err := p.OpenMatching(Criteria{Address: p.AddressFor(client)}, nil, nil)
+	c, err := p.Open(Criteria{Address: p.AddressFor(client)}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

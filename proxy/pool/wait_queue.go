@@ -104,7 +104,7 @@ func (q *waitQueue) deliver(w *waiter, c *Conn, err error) {
 }
 
 // Open returns an idle connection, or else waits for a new connection or one that another request
-// releases, whichever comes first. The errors are:
+// releases, whichever comes first. The connection meets the criteria. The errors are:
 //
 //   - a [*DialError] if no connection was established within ConnectTimeout;
 //   - ErrFull if MaxConnections were in use for the whole ConnectTimeout;
@@ -113,21 +113,11 @@ func (q *waitQueue) deliver(w *waiter, c *Conn, err error) {
 //
 // cancel and gone can be nil. If a released connection arrives first, the dial continues and its
 // connection serves a later call.
-func (p *Pool) Open(cancel <-chan struct{}, gone func() bool) (*Conn, error) {
-	return p.OpenFor(false, cancel, gone)
-}
-
-// OpenFor is like Open. Its once argument has the same meaning as in GetFor.
-func (p *Pool) OpenFor(once bool, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
-	return p.OpenMatching(Criteria{Once: once}, cancel, gone)
-}
-
-// OpenMatching is like Open, but returns only a connection that meets the criteria.
-func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
+func (p *Pool) Open(want Criteria, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 	w := p.waiters.Get().(*waiter)
 	defer p.waiters.Put(w)
 	for {
-		if c := p.GetMatching(want); c != nil {
+		if c := p.Get(want); c != nil {
 			return c, nil
 		}
 		p.probeOldestIdle()

@@ -34,7 +34,7 @@ func TestFreedConnectionIsFirst(t *testing.T) {
 	wantStats(t, p, Stats{Open: 2, Dials: 1})
 	g.answers <- lookupResult{list: loopback}
 	wantStats(t, p, Stats{Open: 2, Idle: 1})
-	b := p.Get()
+	b := p.Get(Criteria{})
 	if !b.Reused || b.Exchanges != 0 {
 		t.Errorf("Reused %t, Exchanges %d of a connection that idled unused, want true, 0", b.Reused, b.Exchanges)
 	}
@@ -149,7 +149,7 @@ func TestFullPoolReturnsErrFull(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 1, ConnectTimeout: shortConnectTimeout})
 	c := open(t, p)
-	if _, err := p.Open(nil, nil); err != ErrFull {
+	if _, err := p.Open(Criteria{}, nil, nil); err != ErrFull {
 		t.Errorf("got %v, want ErrFull", err)
 	}
 	wantStats(t, p, Stats{Open: 1})
@@ -166,7 +166,7 @@ func TestClientGone(t *testing.T) {
 	c := open(t, p)
 	var asked atomic.Int32
 	start := time.Now()
-	_, err := p.Open(nil, func() bool { return asked.Add(1) == 2 })
+	_, err := p.Open(Criteria{}, nil, func() bool { return asked.Add(1) == 2 })
 	if err != ErrGone || asked.Load() != 2 {
 		t.Errorf("got %v after %d questions", err, asked.Load())
 	}
@@ -259,7 +259,7 @@ func TestResultRacesWithCancelOrTimeout(t *testing.T) {
 		if err := p.abandonWait(late); err != ErrGone {
 			t.Errorf("got %v", err)
 		}
-		if p.Get() != c {
+		if p.Get(Criteria{}) != c {
 			t.Error("the connection is lost")
 		}
 	})

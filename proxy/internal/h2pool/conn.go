@@ -71,7 +71,7 @@ func (c *Conn) Release() {
 // run dials the connection, and reads from it until it ends.
 func (c *Conn) run() {
 	p := c.pool
-	socket, err := p.dialer.OpenMatching(pool.Criteria{ServerName: c.serverName, Address: c.address}, nil, nil)
+	socket, err := p.dialer.Open(pool.Criteria{ServerName: c.serverName, Address: c.address}, nil, nil)
 	if err != nil {
 		c.finish(err)
 		return
