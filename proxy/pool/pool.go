@@ -54,7 +54,6 @@ type Config struct {
 
 	ConnectTimeout time.Duration // timeout for a dial with its TLS handshake, and for waiting in Open; default 3 s
 	WriteTimeout   time.Duration // timeout for a write that makes no progress; 0 means no limit
-	UserTimeout    time.Duration // TCP_USER_TIMEOUT, which also fires if the worker stops reading; 0 disables it
 	// MaxDials limits the number of concurrent dials. The default of 32 stays well below Tomcat's
 	// listen backlog of 100, because a dropped SYN delays a connection by one second.
 	MaxDials int
@@ -185,7 +184,6 @@ func New(c Config) *Pool {
 		c.TLS.ClientSessionCache = tls.NewLRUClientSessionCache(maxCachedSessions)
 	}
 	p := &Pool{cfg: c, epoch: time.Now(), resolver: newResolver(c.Address), keepAlive: newKeepAliveModel()}
-	p.dialer.Control = userTimeout(c.UserTimeout)
 	p.dialer.KeepAliveConfig = wire.WorkerKeepAlive
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.waiters.New = newWaiter

@@ -50,7 +50,7 @@ func sweepAt(p *Pool, d time.Duration) {
 	p.Wait()
 }
 
-func remote(c *Conn) string { return c.TCP().RemoteAddr().String() }
+func remote(c *Conn) string { return c.NetConn().RemoteAddr().String() }
 
 func TestAddressesAreNotLookedUp(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)

@@ -146,12 +146,6 @@ func (c *Conn) Addrs() (local, remote netip.AddrPort) {
 // Control calls f with the socket's descriptor, or returns an error if the socket is closed.
 func (c *Conn) Control(f func(fd uintptr)) error { return c.raw.Control(f) }
 
-// TCP returns the underlying socket, or nil if it is not a *net.TCPConn.
-func (c *Conn) TCP() *net.TCPConn {
-	tcp, _ := c.tcp.(*net.TCPConn)
-	return tcp
-}
-
 // Written returns the number of raw bytes written to the socket, including TLS overhead.
 func (c *Conn) Written() uint64 { return c.written.Load() }
 
