@@ -66,10 +66,6 @@ func IsServerPreface(b []byte) bool {
 	return len(b) < 4 || (b[0] == 0 && frameType(b[3]) == kindSettings)
 }
 
-// MaxStreams returns the number of concurrent streams that the server permits, or 0 if the client can open
-// no more.
-func (c *Conn) MaxStreams() int { return c.ServerState().MaxStreams }
-
 // ServerState is what a server has told its client about their connection.
 type ServerState struct {
 	MaxStreams        int  // see Conn.MaxStreams

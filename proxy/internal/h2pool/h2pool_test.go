@@ -326,7 +326,7 @@ func TestSharedConnectionIsAvoidedOnRequestOrAtALowerLimit(t *testing.T) {
 		t.Error("the connection is not new")
 	}
 	xhttp2.NewFramer(<-f.accepted, nil).WriteSettings(xhttp2.Setting{ID: xhttp2.SettingMaxConcurrentStreams, Val: 1})
-	testenv.Eventually(t, "the new limit", func() bool { return c.MaxStreams() == 1 })
+	testenv.Eventually(t, "the new limit", func() bool { return c.ServerState().MaxStreams == 1 })
 	if f.reserve(shared) == c {
 		t.Error("the worker's limit is exceeded")
 	}
