@@ -16,7 +16,7 @@ func (p *Proxy) RunMaintenance(ctx context.Context) { p.runMaintenance(ctx) }
 
 func (p *Proxy) CountFailedRequest(id appid.ID, worker fsm.JVMRoute) {
 	t := p.workers.targetOf(worker)
-	t.hour.Failed()
+	t.hour.Add(outcome.NoResponse, 0, 0)
 	r := record{application: id, failedWorker: t.hour}
 	r.Status, r.Outcome = 500, outcome.WorkerError
 	r.Balancer, r.Context, r.Worker = t.node.Record().Config.Balancer, string(id.Path), string(worker)

@@ -95,11 +95,6 @@ func (m *Meter) otherClasses() *otherClasses {
 	return m.others.Load()
 }
 
-// Count is Add for a worker's complete response.
-func (m *Meter) Count(status int, took time.Duration, worker *Worker) {
-	m.Add(outcome.OfStatus(status), max(took, 0), worker)
-}
-
 // Add records a completed request. Its duration is negative if it is no latency, and the worker that
 // handled it can be nil.
 func (m *Meter) Add(kind outcome.Kind, took time.Duration, worker *Worker) {

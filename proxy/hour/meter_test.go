@@ -19,11 +19,11 @@ func TestLastMinuteIsSummedAndExpires(t *testing.T) {
 	shop, good, bad := traffic.Application("/shop"), traffic.Worker("good"), traffic.Worker("bad")
 	for range 200 {
 		for range 9 {
-			shop.Count(200, time.Millisecond, good)
-			good.Completed(200, time.Millisecond)
+			shop.Add(outcome.OfStatus(200), time.Millisecond, good)
+			good.Add(outcome.Served, 2, time.Millisecond)
 		}
-		shop.Count(500, time.Second, bad)
-		bad.Failed()
+		shop.Add(outcome.OfStatus(500), time.Second, bad)
+		bad.Add(outcome.NoResponse, 0, 0)
 		c.advance(traffic, time.Second)
 	}
 	m := traffic.Report(c.now, c.up).Minute
@@ -37,12 +37,12 @@ func TestLastMinuteIsSummedAndExpires(t *testing.T) {
 		t.Errorf("got %+v", m)
 	}
 	c.advance(traffic, time.Minute)
-	shop.Count(503, 0, nil)
+	shop.Add(outcome.OfStatus(503), 0, nil)
 	m = traffic.Report(c.now, c.up).Minute
 	if r := m.Applications["/shop"]; r.Requests != 1 || r.Errors != 1 || r.Failing != nil || len(m.Workers) != 0 {
 		t.Errorf("a minute later: %+v", m)
 	}
-	if n := testing.AllocsPerRun(100, func() { shop.Count(500, time.Second, bad) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { shop.Add(outcome.OfStatus(500), time.Second, bad) }); n != 0 {
 		t.Errorf("Count allocates %g times", n)
 	}
 }
@@ -50,7 +50,7 @@ func TestLastMinuteIsSummedAndExpires(t *testing.T) {
 func BenchmarkMeter(b *testing.B) {
 	m := new(Meter)
 	for b.Loop() {
-		m.Count(200, 800*time.Microsecond, nil)
+		m.Add(outcome.OfStatus(200), 800*time.Microsecond, nil)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestSeriesHasTheLastHourNewestFirst(t *testing.T) {
 	shop := traffic.Application("/shop")
 	for step := range Steps + 10 {
 		for range step {
-			shop.Count(500, time.Second, nil)
+			shop.Add(outcome.OfStatus(500), time.Second, nil)
 		}
 		c.advance(traffic, Every)
 	}
@@ -75,10 +75,10 @@ func TestApplicationErrorsCountOnlyThoseOfWorkersAndExpire(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	traffic := New(1, start)
 	meter := traffic.Site(appid.Parse("/shop"))
-	meter.Count(200, time.Millisecond, nil)
+	meter.Add(outcome.OfStatus(200), time.Millisecond, nil)
 	meter.Add(outcome.NoWorker, time.Millisecond, nil)
 	meter.Add(outcome.Refused, time.Millisecond, nil)
-	meter.Count(500, time.Millisecond, traffic.Worker("w1"))
+	meter.Add(outcome.OfStatus(500), time.Millisecond, traffic.Worker("w1"))
 	for up := time.Duration(0); up < time.Minute; up += Every {
 		got := traffic.ApplicationErrors(start.Add(up), up)
 		if len(got) != 1 || got[0].Requests != 3 || got[0].Errors != 1 || !slices.Equal(got[0].Workers, []string{"w1"}) {
@@ -86,7 +86,7 @@ func TestApplicationErrorsCountOnlyThoseOfWorkersAndExpire(t *testing.T) {
 		}
 	}
 	traffic.Tick(start.Add(time.Minute), time.Minute)
-	meter.Count(200, time.Millisecond, nil)
+	meter.Add(outcome.OfStatus(200), time.Millisecond, nil)
 	if got := traffic.ApplicationErrors(start.Add(time.Minute), time.Minute); len(got) != 1 || got[0].Requests != 1 || got[0].Errors != 0 {
 		t.Errorf("after a minute: %+v", got)
 	}
@@ -133,7 +133,7 @@ func TestAnsweredRequestEndsAStreak(t *testing.T) {
 		status int
 		streak uint32
 	}{{500, 1}, {500, 2}, {200, 0}, {500, 1}} {
-		traffic.Site(appid.Parse("/shop")).Count(step.status, 0, nil)
+		traffic.Site(appid.Parse("/shop")).Add(outcome.OfStatus(step.status), 0, nil)
 		c.advance(traffic, Every)
 		if got := traffic.ApplicationErrors(c.now, c.up)[0].Streak; got != step.streak {
 			t.Errorf("step %d: the streak is %d, want %d", i, got, step.streak)

@@ -71,11 +71,6 @@ func stepLength(now time.Time) time.Duration {
 	return left
 }
 
-// Count is Add for a worker's complete response.
-func (t *Traffic) Count(shard, status int, took time.Duration) {
-	t.Add(shard, outcome.OfStatus(status), took, status == 101)
-}
-
 // Add records a completed request with one atomic addition. shard can be any int.
 func (t *Traffic) Add(shard int, kind outcome.Kind, took time.Duration, isTunnel bool) {
 	cell := bucketOf(took)

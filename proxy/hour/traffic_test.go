@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"github.com/quorate/quorate/internal/worker/outcome"
 )
 
 // clock holds the arguments for Tick: the wall-clock time and the uptime.
@@ -56,12 +58,12 @@ func TestRatesMergeReplicas(t *testing.T) {
 	c := newClock()
 	fast, slow := New(1, c.now), New(4, c.now)
 	for range 300 {
-		fast.Count(0, 200, time.Millisecond)
+		fast.Add(0, outcome.OfStatus(200), time.Millisecond, false)
 	}
 	for shard := range 15 {
-		slow.Count(shard, 503, time.Second)
+		slow.Add(shard, outcome.OfStatus(503), time.Second, false)
 	}
-	slow.Count(0, 101, time.Hour) // a WebSocket counts as a request, but not towards latency
+	slow.Add(0, outcome.OfStatus(101), time.Hour, true) // a WebSocket counts as a request, but not towards latency
 	c.advance(fast, Every)
 	all := c.rates(fast, slow)
 	got := all[Steps-1]
@@ -84,7 +86,7 @@ func TestClockChanges(t *testing.T) {
 	for i, jump := range []time.Duration{0, -time.Hour, 7 * time.Second, -3 * time.Second, 24 * time.Hour, -8 * time.Second, 14 * time.Second, -time.Minute} {
 		c.now = c.now.Add(jump)
 		for range 90 {
-			traffic.Count(0, 200, time.Millisecond)
+			traffic.Add(0, outcome.OfStatus(200), time.Millisecond, false)
 			requests++
 			c.advance(traffic, time.Second)
 		}
@@ -106,7 +108,7 @@ func TestClockChanges(t *testing.T) {
 func TestStoppedProcess(t *testing.T) {
 	c := newClock()
 	traffic := New(1, c.now)
-	traffic.Count(0, 200, time.Millisecond)
+	traffic.Add(0, outcome.OfStatus(200), time.Millisecond, false)
 	c.advance(traffic, Every)
 	c.up += 10 * time.Minute
 	c.now = c.now.Add(10 * time.Minute)
@@ -125,7 +127,7 @@ func TestStoppedProcess(t *testing.T) {
 func TestReportSurvivesJSON(t *testing.T) {
 	c := newClock()
 	traffic := New(1, c.now)
-	traffic.Count(0, 500, time.Millisecond)
+	traffic.Add(0, outcome.OfStatus(500), time.Millisecond, false)
 	traffic.Worker("app-1").Answered(5, "one")
 	c.advance(traffic, Every)
 	text, err := json.Marshal(traffic.Report(c.now, c.up))
@@ -166,7 +168,7 @@ func TestCountingAllocatesNothing(t *testing.T) {
 	traffic := New(4, time.Now())
 	w := traffic.Worker("app-1")
 	if n := testing.AllocsPerRun(1000, func() {
-		traffic.Count(3, 200, time.Millisecond)
+		traffic.Add(3, outcome.OfStatus(200), time.Millisecond, false)
 		w.Answered(2, "0123456789ABCDEF0123456789ABCDEF")
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
@@ -176,7 +178,7 @@ func TestCountingAllocatesNothing(t *testing.T) {
 func BenchmarkCount(b *testing.B) {
 	traffic := New(4, time.Now())
 	for b.Loop() {
-		traffic.Count(1, 200, 800*time.Microsecond)
+		traffic.Add(1, outcome.OfStatus(200), 800*time.Microsecond, false)
 	}
 }
 

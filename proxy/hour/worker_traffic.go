@@ -53,12 +53,6 @@ func (w *Worker) Add(kind outcome.Kind, class int, took time.Duration) {
 	w.meter.Add(kind, took, nil)
 }
 
-// Failed is Add for an attempt without a response.
-func (w *Worker) Failed() { w.Add(outcome.NoResponse, 0, 0) }
-
-// Completed is Add for a complete response.
-func (w *Worker) Completed(status int, took time.Duration) { w.meter.Count(status, took, nil) }
-
 // Answers returns the number of responses in a status class since the worker first registered.
 func (w *Worker) Answers(class int) uint64 { return w.responses[class].Load() }
 

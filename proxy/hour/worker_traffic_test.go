@@ -16,7 +16,7 @@ func TestWorkerHour(t *testing.T) {
 	w := traffic.Worker("app-1")
 	w.Answered(2, "one")
 	w.Answered(5, "one")
-	w.Failed()
+	w.Add(outcome.NoResponse, 0, 0)
 	told := func() Counted { return traffic.Report(c.now, c.up).Workers["app-1"] }
 	for _, minutes := range []int{0, 59} {
 		c.advance(traffic, time.Duration(minutes)*time.Minute)

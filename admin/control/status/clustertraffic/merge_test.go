@@ -17,7 +17,7 @@ func trafficReport(requests int, took time.Duration) hour.Report {
 	now := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	t := hour.New(1, now)
 	for i := range requests {
-		t.Count(0, 200, took)
+		t.Add(0, outcome.OfStatus(200), took, false)
 		t.Worker("app-1").Answered(2, string(rune('a'+i%10)))
 	}
 	return t.Report(now.Add(hour.Every), hour.Every)
