@@ -59,13 +59,8 @@ func (p *Proxy) DrainClients(drains []Draining) [][]drainclient.Client {
 	return lists
 }
 
-// Unready is like [route.Table.Unready], but also checks the worker and its applications now, because
+// UnreadyOf is like [route.Table.UnreadyOf], but also checks the worker and its applications now, because
 // the last results can be those of the previous version. It returns "" if the worker is ready.
-func (p *Proxy) Unready(ctx context.Context, r fsm.JVMRoute, path fsm.Path, ifReleased bool) string {
-	return p.UnreadyOf(ctx, r, appid.ID{Path: path}, ifReleased)
-}
-
-// UnreadyOf is like Unready. If the selector has a host, other sites at its path do not count.
 func (p *Proxy) UnreadyOf(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) string {
 	contexts, why := p.table.Load().UnreadyOf(r, id, ifReleased)
 	if why != "" {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/test/h2test"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -207,7 +208,7 @@ func TestHTTP2Retries(t *testing.T) {
 				q.respond(":status: 200")
 			}))
 			testenv.Eventually(t, "both are checked", func() bool {
-				return r.Unready(t.Context(), "w1", "/", false)+r.Unready(t.Context(), "w2", "/", false) == ""
+				return r.UnreadyOf(t.Context(), "w1", appid.ID{Path: "/"}, false)+r.UnreadyOf(t.Context(), "w2", appid.ID{Path: "/"}, false) == ""
 			})
 			a := r.do(fmt.Sprintf("%s / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\nContent-Length: %d\r\n\r\n%s", method, len(body), body))
 			wasRetried := a.StatusCode == 200 && arrived.Load() == 1

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/test/h2test"
 	"github.com/quorate/quorate/test/testenv"
@@ -27,7 +28,7 @@ func startH2Rig(t *testing.T, protocol string, change func(*Config), settings ..
 	r := &h2Rig{rig: runH2(t, change), arrived: make(chan *h2Request, 100)}
 	r.setApplication(fsm.Application{Protocol: protocol})
 	r.register("w1", startScriptedH2Worker(t, func(q *h2Request) { r.arrived <- q }, settings...))
-	testenv.Eventually(t, "w1 is checked", func() bool { return r.Unready(t.Context(), "w1", "/", false) == "" })
+	testenv.Eventually(t, "w1 is checked", func() bool { return r.UnreadyOf(t.Context(), "w1", appid.ID{Path: "/"}, false) == "" })
 	r.client = dialH2(t, r.addr, nil)
 	return r
 }
@@ -245,7 +246,7 @@ func TestLostHTTP2ConnectionKeepsSession(t *testing.T) {
 	r := startH2Rig(t, fsm.ProtocolHTTP2, nil)
 	var moved atomic.Int64
 	r.register("w2", startScriptedH2Worker(t, func(q *h2Request) { moved.Add(1); q.last(":status: 200") }))
-	testenv.Eventually(t, "w2 is checked", func() bool { return r.Unready(t.Context(), "w2", "/", false) == "" })
+	testenv.Eventually(t, "w2 is checked", func() bool { return r.UnreadyOf(t.Context(), "w2", appid.ID{Path: "/"}, false) == "" })
 	const session = "cookie: JSESSIONID=x.w1"
 
 	id, q := r.request(session)

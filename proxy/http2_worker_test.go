@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -259,7 +260,7 @@ func TestGRPCFallsBackToHTTP1(t *testing.T) {
 	}
 	c.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
 	testenv.Eventually(t, "the health check names the setting", func() bool {
-		return strings.Contains(c.Unready(t.Context(), "w1", "/", false), "change protocol")
+		return strings.Contains(c.UnreadyOf(t.Context(), "w1", appid.ID{Path: "/"}, false), "change protocol")
 	})
 	c.get("/").want(t, 503, "")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -27,7 +28,7 @@ func TestStreamOverBodyLimitOfRuleNamesTheRule(t *testing.T) {
 	r.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
 	r.setRules(fsm.Rule{BodyBytes: new(int64(10))})
 	r.register("w1", &worker{addr: server.Listener.Addr().String()})
-	testenv.Eventually(t, "w1 is checked", func() bool { return r.Unready(t.Context(), "w1", "/", false) == "" })
+	testenv.Eventually(t, "w1 is checked", func() bool { return r.UnreadyOf(t.Context(), "w1", appid.ID{Path: "/"}, false) == "" })
 
 	client := dialH2(t, r.addr, nil)
 	client.Request(1, false, "POST", "/")

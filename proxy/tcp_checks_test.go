@@ -14,6 +14,7 @@ import (
 
 	proxyproto "github.com/pires/go-proxyproto"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -84,7 +85,7 @@ func TestWaitingForReadinessDoesNotKeepConnectingToAHealthyTCPWorker(t *testing.
 	kill := r.addWorker("w2", countingGreeter("w2", &count))
 	awaitChecks := r.awaitChecks()
 	for range 50 {
-		if why := r.Unready(t.Context(), "w2", "", false); why != "" || !r.Responds(t.Context(), "w2") {
+		if why := r.UnreadyOf(t.Context(), "w2", appid.ID{Path: ""}, false); why != "" || !r.Responds(t.Context(), "w2") {
 			t.Fatalf("the worker is not ready: %q", why)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 func TestWorkerServesTheNamesThatItLists(t *testing.T) {
@@ -104,7 +105,7 @@ func TestMaintenanceOfAListedNameSparesOtherTenantsAndEnvironments(t *testing.T)
 			if d.Node != w.table.Node(c.want) || (d.Why == OnHold) != (c.want == "503") || allocations > 0 {
 				t.Errorf("got %s with %v allocations, want %s", d.describeOutcome(), allocations, c.want)
 			}
-			if _, why := w.table.Unready("w1", "/", true); why != "" {
+			if _, why := w.table.UnreadyOf("w1", appid.ID{Path: "/"}, true); why != "" {
 				t.Errorf("a rolling deployment would wait: %s", why)
 			}
 		})

@@ -49,13 +49,8 @@ func (x *Context) RecordClient(c Client) {
 	recent.list[0] = c
 }
 
-// Clients returns the recorded clients of a worker's contexts at a path. An empty route selects all
-// workers, and an empty path all contexts.
-func (t *Table) Clients(r fsm.JVMRoute, path fsm.Path) (list []Client) {
-	return t.ClientsOf(r, appid.ID{Path: path})
-}
-
-// ClientsOf is like Clients, for the contexts that a selector matches.
+// ClientsOf returns the recorded clients of a worker's contexts that a selector matches. An empty route
+// selects all workers, and an empty path all contexts.
 func (t *Table) ClientsOf(r fsm.JVMRoute, id appid.ID) (list []Client) {
 	t.eachContext(r, id, func(c *Context) {
 		if recent := c.clients.Load(); recent != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // begin starts a request of a session on a worker.
@@ -100,7 +101,7 @@ func TestContextRemembersItsEightLatestClients(t *testing.T) {
 			c.RecordClient(Client{Agent: string(agent)})
 		}
 		got := ""
-		for _, client := range w.table.Clients("w3", "/c") {
+		for _, client := range w.table.ClientsOf("w3", appid.ID{Path: "/c"}) {
 			got += client.Agent
 		}
 		if got != step.want {
@@ -121,7 +122,7 @@ func TestClientsAreToldApartByAddressAndTheStartOfTheirAgent(t *testing.T) {
 		path  fsm.Path
 		want  []Client
 	}{{"w1", "/a", both}, {"", "/a", both}, {"w1", "", both}, {"w1", "/b", nil}, {"w2", "", nil}} {
-		if got := w.table.Clients(c.route, c.path); !slices.Equal(got, c.want) {
+		if got := w.table.ClientsOf(c.route, appid.ID{Path: c.path}); !slices.Equal(got, c.want) {
 			t.Errorf("%s%s: got %v, want %v", c.route, c.path, got, c.want)
 		}
 	}
@@ -133,7 +134,7 @@ func TestSessionTimeoutIsTheLongestOfTheSelectedContexts(t *testing.T) {
 		s.Applications = []fsm.Application{{Context: "/a", SessionTimeout: 2000}, {Context: "/c", SessionTimeout: 9000}}
 	})
 	for route, want := range map[fsm.JVMRoute]string{"": "9s [/b]", "w1": "2s [/b]", "w3": "9s []"} {
-		if got := fmt.Sprint(w.table.SessionTimeout(route, "")); got != want {
+		if got := fmt.Sprint(w.table.SessionTimeoutOf(route, appid.ID{Path: ""})); got != want {
 			t.Errorf("%q: got %s, want %s", route, got, want)
 		}
 	}
@@ -147,7 +148,7 @@ func TestSeenSessionsCoverTheTimeoutOnceTrackingHasLastedThatLong(t *testing.T) 
 	w.start(t, 1, "localhost", 100, "/other", "/shop")
 	want := func(running time.Duration, count int, complete bool) {
 		t.Helper()
-		seen, gotComplete := w.table.SeenSessions("w1", "", running)
+		seen, gotComplete := w.table.SeenSessionsOf("w1", appid.ID{Path: ""}, running)
 		if seen.Count() != count || gotComplete != complete {
 			t.Errorf("after %s: got %d and %t, want %d and %t", running, seen.Count(), gotComplete, count, complete)
 		}

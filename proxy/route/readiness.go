@@ -8,14 +8,10 @@ import (
 	"github.com/quorate/quorate/internal/worker/eligibility"
 )
 
-// Unready returns why a worker cannot accept new sessions at a path, or at all of its paths if that is
-// "". If it can, Unready returns the contexts instead. With ifReleased, the worker's drains do not count,
-// and neither does the maintenance of the application at a given path.
-func (t *Table) Unready(r fsm.JVMRoute, path fsm.Path, ifReleased bool) (ready []Deployment, why string) {
-	return t.UnreadyOf(r, appid.ID{Path: path}, ifReleased)
-}
-
-// UnreadyOf is like Unready. If the selector has a host, other sites at its path do not count.
+// UnreadyOf returns why a worker cannot accept new sessions at the selector's path, or at all of its paths
+// if that is "". If it can, UnreadyOf returns the contexts instead. If the selector has a host, other sites
+// at its path do not count. With ifReleased, the worker's drains do not count, and neither does the
+// maintenance of the application at a given path.
 func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready []Deployment, why string) {
 	path := id.Path
 	w, ok := t.nodes.get(string(r))

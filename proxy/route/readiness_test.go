@@ -12,7 +12,7 @@ import (
 
 // describeReadiness returns the paths that Unready returns for w1, or its reason.
 func (w *fixture) describeReadiness(path fsm.Path, ifReleased bool) string {
-	ready, why := w.table.Unready("w1", path, ifReleased)
+	ready, why := w.table.UnreadyOf("w1", appid.ID{Path: path}, ifReleased)
 	var paths []string
 	for _, x := range ready {
 		paths = append(paths, string(x.Context.Path))

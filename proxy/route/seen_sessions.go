@@ -88,13 +88,8 @@ func (t *Table) eachContext(r fsm.JVMRoute, id appid.ID, visit func(*Context)) {
 	}
 }
 
-// SessionTimeout returns the longest session_timeout of a worker's contexts at a path, and the paths
-// of those that have none. An empty route selects all workers, and an empty path all contexts.
-func (t *Table) SessionTimeout(r fsm.JVMRoute, path fsm.Path) (longest time.Duration, unset []string) {
-	return t.SessionTimeoutOf(r, appid.ID{Path: path})
-}
-
-// SessionTimeoutOf is like SessionTimeout, for the contexts that a selector matches.
+// SessionTimeoutOf returns the longest session_timeout of a worker's contexts that a selector matches, and
+// the paths of those that have none. An empty route selects all workers, and an empty path all contexts.
 func (t *Table) SessionTimeoutOf(r fsm.JVMRoute, id appid.ID) (longest time.Duration, unset []string) {
 	t.eachContext(r, id, func(c *Context) {
 		if ms := c.Application().SessionTimeout; ms > 0 {
@@ -107,14 +102,9 @@ func (t *Table) SessionTimeoutOf(r fsm.JVMRoute, id appid.ID) (longest time.Dura
 	return longest, slices.Compact(unset)
 }
 
-// SeenSessions returns the sessions that this replica has seen within their session_timeout. It
-// selects contexts like SessionTimeout, and running is the replica's uptime. complete is false if
+// SeenSessionsOf returns the sessions that this replica has seen within their session_timeout. It
+// selects contexts like SessionTimeoutOf, and running is the replica's uptime. complete is false if
 // the replica has tracked a context for less than its timeout.
-func (t *Table) SeenSessions(r fsm.JVMRoute, path fsm.Path, running time.Duration) (seen sessioncount.Sample, complete bool) {
-	return t.SeenSessionsOf(r, appid.ID{Path: path}, running)
-}
-
-// SeenSessionsOf is like SeenSessions, for the contexts that a selector matches.
 func (t *Table) SeenSessionsOf(r fsm.JVMRoute, id appid.ID, running time.Duration) (seen sessioncount.Sample, complete bool) {
 	if !t.hasApplications {
 		return seen, true

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // siteWithStrayWorker has a site, one of whose workers has started without its balancer, and a worker with an alias.
@@ -90,7 +91,7 @@ func TestLeftOutWorkerIsNeitherReadyNorAvailable(t *testing.T) {
 	w := siteWithStrayWorker(t)
 	w.apply(t, appCommand(fsm.OpEnable, "docs", "localhost", "/tools"))
 	for route, want := range map[fsm.JVMRoute]bool{"good": true, "docs": true, "stray": false} {
-		_, why := w.table.Unready(route, "", true)
+		_, why := w.table.UnreadyOf(route, appid.ID{Path: ""}, true)
 		record := w.table.Record(route)
 		isAvailable := w.table.ObstaclesOn(w.state, record).AnyAvailable(record)
 		if isAvailable != want || (why == "") != want || strings.Contains(why, "no site has its balancer mycluster") == want {

@@ -135,7 +135,7 @@ func (w rollCluster) AwaitReady(ctx context.Context, workers []string, _ map[str
 	defer cancel()
 	lastUnready := time.Now()
 	err := w.await(ctx, func() bool {
-		if _, why := w.table.Unready(fsm.JVMRoute(workers[0]), path, true); why != "" || !w.workers[workers[0]].isUp {
+		if _, why := w.table.UnreadyOf(fsm.JVMRoute(workers[0]), appid.ID{Path: path}, true); why != "" || !w.workers[workers[0]].isUp {
 			lastUnready = time.Now()
 		}
 		return time.Since(lastUnready) >= settle

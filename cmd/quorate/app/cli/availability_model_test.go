@@ -170,7 +170,7 @@ func (r *modelReplica) selectsB() bool {
 
 // isReady reports whether `release --wait` accepts b, which also probes the worker.
 func (r *modelReplica) isReady() bool {
-	_, why := r.table.Unready("b", "/shop", false)
+	_, why := r.table.UnreadyOf("b", appid.ID{Path: "/shop"}, false)
 	return why == "" && !r.probe.Unreachable
 }
 
