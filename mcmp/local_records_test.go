@@ -64,7 +64,7 @@ func runMinority(t *testing.T, test func(*minority)) {
 			Agreed: func(r fsm.JVMRoute) {
 				m.update(func() (*route.Table, []fsm.JVMRoute) { return m.updater.Agreed(m.table, r) })
 			},
-			Routed: func(r fsm.JVMRoute) *fsm.Node { return m.currentTable().Record(r) },
+			Local: func() *fsm.State { return m.currentTable().LocalState() },
 		})
 		if err != nil {
 			t.Fatal(err)

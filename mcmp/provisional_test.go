@@ -40,7 +40,7 @@ func TestStatusThatPrecedesTheExpiryKeepsTheWorkerServed(t *testing.T) {
 	runMinority(t, func(m *minority) {
 		m.healWithExpiry()
 		for range 2 {
-			err := m.settle(m.t.Context(), "w1", m.cfg.Routed("w1"))
+			err := m.settle(m.t.Context(), "w1", m.currentTable().Record("w1"))
 			if err == nil {
 				m.t.Error("the worker was not asked to register again")
 			}
@@ -96,7 +96,7 @@ func TestProvisionalWorkerResendsWhatWasNotStored(t *testing.T) {
 		m.forgetWorker()
 		m.reset("/shop")
 		m.setAlone(false)
-		config := m.cfg.Routed("w1").Config
+		config := m.currentTable().Record("w1").Config
 		m.commitElsewhere(fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &config, Source: config.Host})
 		m.commitElsewhere(fsm.Command{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/blog", "/shop"}})
 		if m.status() {
