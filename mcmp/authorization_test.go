@@ -285,7 +285,7 @@ func TestTokenSeesOnlyItsBalancers(t *testing.T) {
 			for _, method := range []string{"INFO", "DUMP"} {
 				c.writeRaw(method + " " + target + " HTTP/1.1\r\nHost: lb\r\nAccept: text/xml\r\n\r\n")
 				replies = append(replies, c.readReply(method))
-				if !strings.Contains(string(r.server.Show(t.Context(), method, false).Body), team) {
+				if !strings.Contains(string(r.server.Answer(t.Context(), method, false).Body), team) {
 					t.Errorf("%s of the manager page omits %s", method, team)
 				}
 			}

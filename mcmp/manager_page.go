@@ -16,22 +16,12 @@ type Shown struct {
 	Body  []byte
 	Stale bool // no quorum has confirmed the state that the reply shows
 	Age   time.Duration
-	// Write streams a large body. It is set instead of Body; see Server.Answer.
+	// Write streams a large body. It is set instead of Body.
 	Write func(io.Writer)
 }
 
-// Show returns the current reply to the given method, INFO or DUMP, with the whole body in memory.
+// Answer returns the current reply to the given method, INFO or DUMP, for the page /mod_cluster_manager.
 // Unlike a reply to a worker, its statuses include drains and holds. It returns within Config.ReplyBudget.
-func (s *Server) Show(ctx context.Context, method string, asXML bool) Shown {
-	shown := s.Answer(ctx, method, asXML)
-	if shown.Write != nil {
-		shown.Body, shown.Write = bodyWriter(shown.Write).bytes(), nil
-	}
-	return shown
-}
-
-// Answer is like Show, but returns a large body as Shown.Write instead of buffering it. The page
-// /mod_cluster_manager uses it.
 func (s *Server) Answer(ctx context.Context, method string, asXML bool) Shown {
 	st, rep := s.readState(ctx)
 	if rep.stale && method != methodDump {

@@ -37,9 +37,9 @@ func TestLargeReplyMatchesContentLength(t *testing.T) {
 			if a.status != 200 || a.close || a.header.Get("Content-Length") != fmt.Sprint(len(a.body)) || strings.Count(a.body, "/application-") != 5000 {
 				t.Errorf("%s %s: %s, %d bytes, %v", method, accept, a, len(a.body), a.header)
 			}
-			shown := r.server.Show(t.Context(), method, accept == "text/xml")
-			if (method == "DUMP" && string(shown.Body) != a.body) || shown.Write != nil {
-				t.Errorf("%s %s: Show has another text", method, accept)
+			shown := r.server.Answer(t.Context(), method, accept == "text/xml")
+			if shown.Write == nil || (method == "DUMP" && string(bodyWriter(shown.Write).bytes()) != a.body) {
+				t.Errorf("%s %s: Answer has another text", method, accept)
 			}
 		}
 	}

@@ -269,9 +269,6 @@ type Answer struct {
 	Err   error // a *ReplyError or a connection error
 }
 
-// OK reports whether the reply to a PING contains State=OK.
-func (a Answer) OK() bool { return replyField(a.Body, "State") == "OK" }
-
 // ReplyError is a reply with a status other than 200.
 type ReplyError struct {
 	Proxy   string // address of the load balancer

@@ -500,16 +500,3 @@ func TestRegistersOverTLS(t *testing.T) {
 	}
 	b.expect(t)
 }
-
-func TestAnswerOK(t *testing.T) {
-	for body, want := range map[string]bool{
-		"Type=PING-RSP&State=OK&id=1\n":    true,
-		"Type=PING-RSP&State=NOTOK&id=1\n": false,
-		"State=OK=x":                       false,
-		"":                                 false,
-	} {
-		if got := (Answer{Body: body}).OK(); got != want {
-			t.Errorf("%q: %v", body, got)
-		}
-	}
-}
