@@ -51,9 +51,8 @@ type Config struct {
 	// available or the host got a new address. ClusterAddress changes accordingly.
 	Moved func(host string)
 
-	Join         []string       // seeds as host:port; resolved at each attempt, and every address is tried
-	Keys         [][]byte       // 32-byte keys; the first encrypts, any can decrypt; empty disables encryption
-	AllowedCIDRs []netip.Prefix // networks from which packets and streams are accepted; empty allows all
+	Join []string // seeds as host:port; resolved at each attempt, and every address is tried
+	Keys [][]byte // 32-byte keys; the first encrypts, any can decrypt; empty disables encryption
 
 	Network Network // default: TCP and UDP
 
@@ -147,7 +146,7 @@ func Open(c Config) (*Gossip, error) {
 		ip = bestLocalAddr()
 		c.Log.Warn("own address not known yet", "host", c.Host, "error", err, "meanwhile", ip)
 	}
-	g.transport, err = listenTransport(c.Network, c.Bind, ip, c.AllowedCIDRs)
+	g.transport, err = listenTransport(c.Network, c.Bind, ip)
 	if err != nil {
 		return nil, err
 	}
@@ -207,12 +206,6 @@ func (g *Gossip) runMemberlist(ctx context.Context) (known bool, err error) {
 	conf.Conflict = conflictDelegate{g.cfg.ID, g.transport.advertisedAddr().Port(), func() { old.Store(true); end() }}
 	conf.Logger = log.New(debugLog{g.log}, "", 0)
 	conf.Keyring = g.ring
-	for _, p := range g.cfg.AllowedCIDRs {
-		conf.CIDRsAllowed = append(conf.CIDRsAllowed, net.IPNet{
-			IP:   p.Addr().AsSlice(),
-			Mask: net.CIDRMask(p.Bits(), p.Addr().BitLen()),
-		})
-	}
 	list, err := memberlist.Create(conf)
 	if err != nil {
 		return false, fmt.Errorf("gossip on %s: %w", g.Addr(), err)

@@ -3,7 +3,6 @@ package gossip
 import (
 	"bytes"
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -230,26 +229,6 @@ func TestLeaveIsPropagatedImmediately(t *testing.T) {
 	stop()
 	if err := b.Leave(time.Second); err != nil {
 		t.Errorf("Leave after the end: %v", err)
-	}
-}
-
-func TestDisallowedNetworksAreIgnored(t *testing.T) {
-	a := openMember(t, "a", func(c *Config) {
-		c.AllowedCIDRs = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("127.0.0.1/32")}
-	})
-	b := openMember(t, "b", func(c *Config) { c.Join = []string{a.Addr()} })
-	start(t, a)
-	start(t, b)
-	testenv.Eventually(t, "an allowed one is seen", seesMembers(a, "a", "b"))
-
-	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("tcp", a.Addr())
-	if err != nil {
-		t.Skipf("no second loopback address: %v", err)
-	}
-	defer conn.Close()
-	conn.SetReadDeadline(time.Now().Add(10 * time.Second))
-	if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a stream from another network was kept: %v", err)
 	}
 }
 

@@ -22,7 +22,6 @@ type transport struct {
 	tcp     net.Listener
 	udp     net.PacketConn
 	self    atomic.Pointer[netip.AddrPort] // the advertised address
-	allowed []netip.Prefix
 
 	session atomic.Pointer[session] // nil while no memberlist is attached; input is then discarded
 	ctx     context.Context         // canceled by Shutdown
@@ -34,7 +33,7 @@ type transport struct {
 }
 
 // listenTransport binds the same port for TCP and UDP.
-func listenTransport(network Network, bind string, advertise netip.Addr, allowed []netip.Prefix) (*transport, error) {
+func listenTransport(network Network, bind string, advertise netip.Addr) (*transport, error) {
 	_, want, err := net.SplitHostPort(bind)
 	if err != nil {
 		return nil, fmt.Errorf("gossip address %s: %w", bind, err)
@@ -58,8 +57,7 @@ func listenTransport(network Network, bind string, advertise netip.Addr, allowed
 		ctx, stop := context.WithCancel(context.Background())
 		t := &transport{
 			network: network, tcp: tcp, udp: udp,
-			allowed: allowed,
-			ctx:     ctx, stop: stop,
+			ctx: ctx, stop: stop,
 			conns: make(map[net.Conn]struct{}),
 		}
 		self := netip.AddrPortFrom(advertise, uint16(port))
@@ -122,7 +120,7 @@ func (t *transport) acceptLoop() {
 			return
 		}
 		session := t.session.Load()
-		if session == nil || !t.allowsSource(conn.RemoteAddr().(*net.TCPAddr).AddrPort()) {
+		if session == nil {
 			conn.Close()
 			continue
 		}
@@ -149,7 +147,7 @@ func (t *transport) receiveLoop() {
 			return
 		}
 		session := t.session.Load()
-		if n == 0 || session == nil || !t.allowsSource(from.(*net.UDPAddr).AddrPort()) {
+		if n == 0 || session == nil {
 			continue
 		}
 		packet := &memberlist.Packet{
@@ -168,16 +166,6 @@ func (t *transport) receiveLoop() {
 // the port has been closed.
 func (t *transport) backOff(err error) bool {
 	return !errors.Is(err, net.ErrClosed) && syncutil.Sleep(t.ctx, 50*time.Millisecond) == nil
-}
-
-func (t *transport) allowsSource(from netip.AddrPort) bool {
-	ip := from.Addr().Unmap()
-	for _, p := range t.allowed {
-		if p.Contains(ip) {
-			return true
-		}
-	}
-	return len(t.allowed) == 0
 }
 
 // FinalAdvertiseAddr implements memberlist.Transport. It ignores its arguments and returns the
