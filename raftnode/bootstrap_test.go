@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/internal/datadir"
+	"github.com/quorate/quorate/raftnode/internal/transport"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -176,15 +177,15 @@ func TestOtherSecretIsRefused(t *testing.T) {
 		stranger := c.start("lb9", func(c *Config) { c.Secrets = []Secret{NewSecret()} })
 		eventually(t, "it is told why", func() bool {
 			p, _ := stranger.peers.snapshotOf(trio[0].ID())
-			return strings.HasSuffix(p.err, ErrWrongSecret.Error())
+			return strings.HasSuffix(p.err, transport.ErrWrongSecret.Error())
 		})
 		eventually(t, "it says so while it waits", func() bool {
 			return slices.ContainsFunc(stranger.linesWithPrefix("INFO waiting for replicas"), func(line string) bool {
-				return strings.Contains(line, "; lb1: "+trio[0].Address()+": "+ErrWrongSecret.Error())
+				return strings.Contains(line, "; lb1: "+trio[0].Address()+": "+transport.ErrWrongSecret.Error())
 			})
 		})
 		eventually(t, "those who refused it tell of it", func() bool {
-			return len(trio[0].linesWithPrefix("WARN replica refused name= id= address=127.0.0.1 error="+ErrWrongSecret.Error())) == 1
+			return len(trio[0].linesWithPrefix("WARN replica refused name= id= address=127.0.0.1 error="+transport.ErrWrongSecret.Error())) == 1
 		})
 		if n := len(trio[0].Members()); n != 3 || stranger.ClusterID() != "" {
 			t.Errorf("%d members, stranger of cluster %q", n, stranger.ClusterID())

@@ -52,15 +52,9 @@ var (
 
 // Reasons for refusing a connection between two replicas. Both sides get the same error.
 var (
-	ErrWrongSecret  = transport.ErrWrongSecret
-	ErrUntrusted    = transport.ErrUntrusted
-	ErrWrongCluster = transport.ErrWrongCluster
-	ErrWrongReplica = transport.ErrWrongReplica
-	ErrSelf         = transport.ErrSelf
-	ErrDuplicateID  = transport.ErrDuplicateID
-	ErrRemoved      = transport.ErrRemoved
-	ErrNameTaken    = transport.ErrNameTaken
-	ErrUnreachable  = transport.ErrUnreachable
+	ErrRemoved     = transport.ErrRemoved
+	ErrNameTaken   = transport.ErrNameTaken
+	ErrUnreachable = transport.ErrUnreachable
 )
 
 // Errors of the Raft log store.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode/internal/datadir"
+	"github.com/quorate/quorate/raftnode/internal/transport"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -116,7 +117,7 @@ func TestDuplicateStops(t *testing.T) {
 		})
 		second := c.open("copy", func(c *Config) { c.Name = "lb1" })
 		c.run(second)
-		if err := c.awaitExit(second); !errors.Is(err, ErrDuplicateID) {
+		if err := c.awaitExit(second); !errors.Is(err, transport.ErrDuplicateID) {
 			t.Errorf("the copy ends with: %v", err)
 		}
 		mustPropose(t, trio[1], configCommand("w1"))

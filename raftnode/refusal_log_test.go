@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/raftnode/internal/transport"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -28,7 +29,7 @@ func TestRefusalIsLoggedOnce(t *testing.T) {
 	var rs refusalLog
 	start := time.Now()
 	at := func(d time.Duration) time.Time { return start.Add(d) }
-	wrong, removed := fmt.Errorf("%w: a", ErrWrongCluster), fmt.Errorf("b: %w", ErrRemoved)
+	wrong, removed := fmt.Errorf("%w: a", transport.ErrWrongCluster), fmt.Errorf("b: %w", ErrRemoved)
 	for i, step := range []struct {
 		id   string
 		err  error
@@ -36,7 +37,7 @@ func TestRefusalIsLoggedOnce(t *testing.T) {
 		want bool
 	}{
 		{"x", wrong, 0, true},
-		{"x", fmt.Errorf("in other words: %w", ErrWrongCluster), time.Second, false},
+		{"x", fmt.Errorf("in other words: %w", transport.ErrWrongCluster), time.Second, false},
 		{"y", wrong, time.Second, true},
 		{"x", removed, time.Second, true},
 		{"x", wrong, refusalWindow, false},                     // each repetition extends the window
@@ -140,9 +141,9 @@ func TestWaitingReplicaReportsConnectionErrors(t *testing.T) {
 		r.peers.recordReport(Report{ID: "2", Name: "lb2"}, now, now)
 		r.peers.recordSuccess("2", now)
 		r.peers.recordFailure("3", "10.0.0.13:7300: connection refused", now)
-		r.refusals.logOnce("3", "lb3", "10.0.0.13:7300", ErrWrongCluster)
-		r.refusals.logOnce("", "", "10.0.0.14", ErrWrongSecret)
-		want := "10.0.0.14: " + ErrWrongSecret.Error() + "; 3: 10.0.0.13:7300: connection refused"
+		r.refusals.logOnce("3", "lb3", "10.0.0.13:7300", transport.ErrWrongCluster)
+		r.refusals.logOnce("", "", "10.0.0.14", transport.ErrWrongSecret)
+		want := "10.0.0.14: " + transport.ErrWrongSecret.Error() + "; 3: 10.0.0.13:7300: connection refused"
 		if got := r.describeConnectionErrors(now); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}

@@ -32,7 +32,6 @@ type Status struct {
 
 	Role         string // leader, follower, candidate, non-voter
 	Voter        bool
-	StartedAt    time.Time
 	AppliedIndex uint64 // index of the routing state
 	StateHash    fsm.Hash
 	CommitIndex  uint64
@@ -49,7 +48,6 @@ func (r *Replica) Status() Status {
 		Standalone:   r.standalone,
 		Wanted:       r.wantedVoters(),
 		Role:         "follower",
-		StartedAt:    r.started,
 		AppliedIndex: a.Index,
 		StateHash:    a.State.Hash(),
 	}
