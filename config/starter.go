@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 const (
@@ -40,7 +41,7 @@ func starterKeys(b *strings.Builder, v reflect.Value, indent string) {
 	for _, f := range fieldsOf(v.Type()) {
 		fv, doc := v.FieldByIndex(f.index), f.tag.Get("doc")
 		if words := strings.Split(f.tag.Get("oneof"), "|"); !allIn(words, doc+f.tag.Get("default")) {
-			doc += ". Values: " + orList(words)
+			doc += ". Values: " + textfmt.Alternatives(words)
 		}
 		if isSection(f.typ) {
 			writeWithDoc(b, indent+f.name+":", doc, indent)

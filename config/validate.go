@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/hostport"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // validate runs all checks on the configuration.
@@ -126,7 +127,7 @@ func (l *loader) checkTags(path string, v reflect.Value, tags *valueTags) {
 		words, text := strings.Split(tags.oneOf, "|"), formatText(v)
 		notSet := text == "" && tags.byDefault == "" && !strings.HasSuffix(path, "]")
 		if !notSet && !slices.Contains(words, text) {
-			l.addError(path, "must be "+orList(words), "")
+			l.addError(path, "must be "+textfmt.Alternatives(words), "")
 		}
 	}
 	low, high := tags.min, tags.max
@@ -167,15 +168,6 @@ func parseBound(t reflect.Type, text string) int64 {
 		panic("config: bound " + text + ": " + err.Error())
 	}
 	return v.Int()
-}
-
-// orList joins words: a, b or c.
-func orList(words []string) string {
-	last := len(words) - 1
-	if last == 0 {
-		return words[0]
-	}
-	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
 func (l *loader) checkCluster() {

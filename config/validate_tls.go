@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/internal/tlspolicy"
 )
 
@@ -213,7 +214,7 @@ func (l *loader) checkCipherSuites(path string, t *TLS, http2 bool, leaves []*x5
 			for _, s := range tlspolicy.Suites {
 				known = append(known, s.OpenSSL)
 			}
-			l.addError(indexPath(path, i), "is not a supported cipher suite", "list one suite per item, by its IANA or OpenSSL name: "+orList(known))
+			l.addError(indexPath(path, i), "is not a supported cipher suite", "list one suite per item, by its IANA or OpenSSL name: "+textfmt.Alternatives(known))
 		}
 	}
 	switch {
@@ -242,7 +243,7 @@ func (l *loader) checkCurves(path string, t *TLS, leaves []*x509.Certificate) {
 			for _, c := range tlspolicy.Curves {
 				known = append(known, c.Names[0])
 			}
-			l.addError(indexPath(path, i), "must be "+orList(known), "")
+			l.addError(indexPath(path, i), "must be "+textfmt.Alternatives(known), "")
 		} else if !c.NeedsTLS13() {
 			classic = append(classic, c.Names[0])
 		}

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/textfile"
+	"github.com/quorate/quorate/internal/textfmt"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -369,7 +370,7 @@ func (l *loader) addUnknownKey(at position, path string, section reflect.Type, n
 	case len(near) == 0:
 		rule += "; `quorate config print` lists all settings"
 	default:
-		rule += "; did you mean " + orList(near) + "?"
+		rule += "; did you mean " + textfmt.Alternatives(near) + "?"
 		for _, key := range near {
 			l.misspelled = append(l.misspelled, joinPath(path, key))
 		}

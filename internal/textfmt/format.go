@@ -179,6 +179,15 @@ func Some(names []string, limit int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 }
 
+// Alternatives joins one or more words: "a, b or c".
+func Alternatives(words []string) string {
+	last := len(words) - 1
+	if last == 0 {
+		return words[0]
+	}
+	return strings.Join(words[:last], ", ") + " or " + words[last]
+}
+
 // MayFail formats the failure tolerance: how many voters can fail before the quorum is lost.
 func MayFail(n int) string { return fmt.Sprintf("failure tolerance %d", n) }
 

@@ -86,7 +86,7 @@ func summarizeZones(s *api.Status, picture connectivity.Picture) string {
 	}
 	var sentences []string
 	if lost := byOutcome[api.QuorumLost]; len(lost) > 0 {
-		sentences = append(sentences, "Losing "+joinAlternatives(lost)+" loses the quorum.")
+		sentences = append(sentences, "Losing "+textfmt.Alternatives(lost)+" loses the quorum.")
 	}
 	if unknown := byOutcome[api.QuorumUnknown]; len(unknown) > 0 {
 		var voters []string
@@ -95,21 +95,12 @@ func summarizeZones(s *api.Status, picture connectivity.Picture) string {
 				voters = append(voters, r.Name)
 			}
 		}
-		sentences = append(sentences, "Losing "+joinAlternatives(unknown)+" may lose the quorum, because no zone is known for "+textfmt.Some(voters, 3)+".")
+		sentences = append(sentences, "Losing "+textfmt.Alternatives(unknown)+" may lose the quorum, because no zone is known for "+textfmt.Some(voters, 3)+".")
 	}
 	if len(sentences) == 0 {
 		return "Any one zone can fail without losing the quorum."
 	}
 	return strings.Join(sentences, " ")
-}
-
-// joinAlternatives returns a phrase such as "a, b or c".
-func joinAlternatives(names []string) string {
-	last := len(names) - 1
-	if last == 0 {
-		return names[0]
-	}
-	return strings.Join(names[:last], ", ") + " or " + names[last]
 }
 
 // spreadProblems returns a problem if the reachable replicas would allow a better spread of the voters.
