@@ -174,26 +174,11 @@ func (r *Rule) admitsMoreClients(other *Rule) bool {
 	if slices.Contains(other.AllowClients, "all") {
 		return false
 	}
-	allowed := networksOf(other.AllowClients)
-	return slices.ContainsFunc(networksOf(r.AllowClients), func(network netip.Prefix) bool {
+	allowed := ruletext.ParseNetworks(other.AllowClients)
+	return slices.ContainsFunc(ruletext.ParseNetworks(r.AllowClients), func(network netip.Prefix) bool {
 		isMatched := len(other.Clients) == 0 || slices.ContainsFunc(other.Clients, network.Overlaps)
 		return isMatched && !slices.ContainsFunc(allowed, func(outer netip.Prefix) bool { return containsNetwork(outer, network) })
 	})
-}
-
-// networksOf parses a valid allow_clients.
-func networksOf(list []string) (networks []netip.Prefix) {
-	for _, item := range list {
-		if item == "all" {
-			return []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
-		}
-		if address, err := netip.ParseAddr(item); err == nil {
-			networks = append(networks, netip.PrefixFrom(address, address.BitLen()))
-		} else if network, err := netip.ParsePrefix(item); err == nil {
-			networks = append(networks, network)
-		}
-	}
-	return networks
 }
 
 func containsNetwork(outer, inner netip.Prefix) bool {

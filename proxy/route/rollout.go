@@ -10,7 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/bytesconv"
-	"github.com/quorate/quorate/proxy/route/internal/rules"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // During a rollout, a request that cannot go to its session's worker is first assigned to a version.
@@ -27,7 +27,7 @@ type rollout struct {
 }
 
 func compileRollout(x *fsm.Rollout) *rollout {
-	r := &rollout{Rollout: x, testers: rules.ParseNetworks(x.Plan.PreviewClients)}
+	r := &rollout{Rollout: x, testers: ruletext.ParseNetworks(x.Plan.PreviewClients)}
 	r.testerCookie, r.testerValue, _ = strings.Cut(x.Plan.PreviewCookie, "=")
 	application := x.Balancer + string(x.Path)
 	// The cookie's path is "/", because rules can publish the application under any path.
