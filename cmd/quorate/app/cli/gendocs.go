@@ -30,7 +30,7 @@ func writePages(dir string) error {
 			return err
 		}
 	}
-	root := rootCommand(&cmdutil.Globals{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr})
+	root := rootCommand(&cmdutil.Globals{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr})
 	disableDateFooter(root)
 	// cobra takes the date of the man pages from SOURCE_DATE_EPOCH.
 	if err := doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "quorate", Manual: "quorate"}, man); err != nil {
