@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
+	"github.com/quorate/quorate/test/standin"
 )
 
 const (
@@ -84,7 +84,7 @@ func (b *bench) measureCost(ctx context.Context, program *peer, sc *scenario) (_
 			err = errors.Join(err, errors.New("the workers reported: "+output))
 		}
 	}()
-	collector, err := localcluster.StartCollector()
+	collector, err := standin.StartCollector()
 	if err != nil {
 		return cost{}, err
 	}

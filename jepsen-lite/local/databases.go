@@ -15,11 +15,12 @@ import (
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/test/standin"
 )
 
 // databases are two TCP workers, of which only the primary passes the health check.
 type databases struct {
-	workers []*localcluster.TCPWorker
+	workers []*standin.TCPWorker
 	roles   *httptest.Server
 	primary atomic.Int32 // an index of workers, or noPrimary
 }
@@ -31,7 +32,7 @@ var databaseHosts = []string{"127.0.0.1", "localhost"}
 
 func (d *databases) start(stray func(name, received string)) error {
 	for _, name := range feature.TCPWorkersOf(feature.DatabaseBalancer) {
-		w, err := localcluster.StartTCPWorker(name, func(received string) { stray(name, received) })
+		w, err := standin.StartTCPWorker(name, func(received string) { stray(name, received) })
 		if err != nil {
 			return err
 		}
@@ -73,7 +74,7 @@ func (l *localRunner) switchPrimary(ctx context.Context) (who string, err error)
 	old := l.databases.primary.Load()
 	next := 1 - old
 	from, to := l.databases.workers[old].Name, l.databases.workers[next].Name
-	pool := map[*localcluster.Replica]*localcluster.TCPClient{}
+	pool := map[*localcluster.Replica]*standin.TCPClient{}
 	defer func() {
 		for _, client := range pool {
 			client.Close()
@@ -116,9 +117,9 @@ func (l *localRunner) switchPrimary(ctx context.Context) (who string, err error)
 }
 
 // connectToDatabase records a new connection, which must reach the given worker. It returns nil after a failure.
-func (l *localRunner) connectToDatabase(r *localcluster.Replica, want string) *localcluster.TCPClient {
+func (l *localRunner) connectToDatabase(r *localcluster.Replica, want string) *standin.TCPClient {
 	o := databaseOperation(r, want)
-	client, err := localcluster.DialTCP(r.TCP[feature.DatabaseBalancer], connectionPatience)
+	client, err := standin.DialTCP(r.TCP[feature.DatabaseBalancer], connectionPatience)
 	l.recordConnection(o, client, err)
 	return client
 }

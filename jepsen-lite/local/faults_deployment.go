@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/test/standin"
 )
 
 // deploymentFaults kill the leader while a new version is being deployed.
@@ -121,7 +122,7 @@ func (l *localRunner) rollWorkers(ctx context.Context) (string, error) {
 	via, killAt := l.randomReplica(), names[l.rng.IntN(len(names))]
 	var rolled, restarted error
 	returned := func() {} // records the end of the previous worker's downtime
-	err := localcluster.Deploy(func(command []string) {
+	err := standin.Deploy(func(command []string) {
 		// Some clients never end their sessions, so the drains time out.
 		code, _, stderr, err := via.Run(slices.Concat([]string{"workers", "roll", "--context", feature.Shop, "--worker", strings.Join(names, ","),
 			"--drain-timeout", "300ms", "--force", "--settle", "0s", "--timeout", "30s", "--"}, command)...)

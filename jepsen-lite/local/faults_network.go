@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/cutkind"
+	"github.com/quorate/quorate/test/faultnet"
 )
 
 // networkFaults affect the connections of replicas. All replicas keep serving clients during these
@@ -35,11 +36,11 @@ var networkFaults = []Fault{
 	{Name: "reset-messages", Text: "a replica's MCMP connections are reset during responses", inject: (*localRunner).resetMessages},
 }
 
-func requireNetwork(Config) error { return localcluster.BetweenReplicas() }
+func requireNetwork(Config) error { return faultnet.BetweenReplicas() }
 
 type (
-	link      = localcluster.Way
-	linkFault = localcluster.Trouble
+	link      = faultnet.Way
+	linkFault = faultnet.Trouble
 )
 
 var partition = linkFault{Cut: true}

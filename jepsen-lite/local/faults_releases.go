@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/test/standin"
 )
 
 // The application that runs only during the faults of this file.
@@ -74,7 +75,7 @@ func (l *localRunner) rollBadVersion(ctx context.Context) (string, error) {
 	names, v, via := []string{"news-blue1", "news-blue2", "news-blue3"}, l.randomBadVersion(), l.randomReplica()
 	return newsApp + " " + string(v), l.withNewsSite(ctx, names, func(s newsSite) error {
 		err := s.deployBadVersion(ctx, "roll", v, names[0], func(deploy func(name string) error) (result commandResult) {
-			err := localcluster.Deploy(func(script []string) {
+			err := standin.Deploy(func(script []string) {
 				result = runCommand(via, slices.Concat([]string{"workers", "roll", "--context", newsApp, "--idle", "0s", "--settle", "1s",
 					"--observe", "1m", "--deadline", "90s", "--"}, script)...)
 			}, deploy)

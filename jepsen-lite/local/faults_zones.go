@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/test/faultnet"
 )
 
 // zoneFaults concern all replicas of a zone.
@@ -23,7 +24,7 @@ var zoneFaults = []Fault{
 }
 
 func requireZones(c Config) error {
-	return errors.Join(requireFeature(feature.Zones)(c), localcluster.BetweenReplicas())
+	return errors.Join(requireFeature(feature.Zones)(c), faultnet.BetweenReplicas())
 }
 
 func (l *localRunner) crowdZone(ctx context.Context) (string, error) {

@@ -16,7 +16,9 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 	"github.com/quorate/quorate/jepsen-lite/internal/sites"
+	"github.com/quorate/quorate/test/faultnet"
 	"github.com/quorate/quorate/test/nameserver"
+	"github.com/quorate/quorate/test/standin"
 )
 
 // The size of the workload.
@@ -47,7 +49,7 @@ type Config struct {
 type localRunner struct {
 	Config
 	throttle throttle
-	network  *localcluster.Network
+	network  *faultnet.Network
 	cluster  *localcluster.Cluster
 	replicas []*localcluster.Replica // the initial replicas; faults can add others to the cluster
 	record   *history.Writer
@@ -75,7 +77,7 @@ type localRunner struct {
 	tenants []*worker // see feature.Tenants
 	others  []*worker // the remaining workers, except for the deployers
 
-	tcpWorkers []*localcluster.TCPWorker
+	tcpWorkers []*standin.TCPWorker
 	databases  databases
 
 	dropping        atomic.Pointer[postDropper] // nil if no worker drops POST requests
@@ -102,7 +104,7 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 	if c.Old == "" {
 		c.Makes = append(slices.Clone(c.Makes), history.Alarms)
 	}
-	l := &localRunner{Config: c, features: c.Features, workload: runner.NewWorkload(), network: localcluster.NewNetwork()}
+	l := &localRunner{Config: c, features: c.Features, workload: runner.NewWorkload(), network: faultnet.NewNetwork()}
 	defer l.network.Close()
 	if l.record, err = history.Create(c.Dir, c.About); err != nil {
 		return err
@@ -113,7 +115,7 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 	}
 	var set []string
 	if slices.Contains(l.features, feature.Tracing) {
-		collector, err := localcluster.StartCollector()
+		collector, err := standin.StartCollector()
 		if err != nil {
 			return err
 		}

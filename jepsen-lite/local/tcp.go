@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/test/standin"
 )
 
 const (
@@ -40,7 +40,7 @@ func (l *localRunner) tcpListeners() []string {
 func (l *localRunner) startTCPWorkers() error {
 	for _, balancer := range l.tcpBalancers() {
 		for _, name := range feature.TCPWorkersOf(balancer) {
-			w, err := localcluster.StartTCPWorker(name, func(received string) { l.recordStray(name, received) })
+			w, err := standin.StartTCPWorker(name, func(received string) { l.recordStray(name, received) })
 			if err != nil {
 				return err
 			}
@@ -67,7 +67,7 @@ func (l *localRunner) runTCPClient(number int, balancer string) {
 		cryptorand.Read(data)
 		o := history.Operation{Kind: history.Connection, Who: "tcp-client", What: string(fsm.TCPPath(balancer)), Via: r.Name,
 			Want: strings.Join(feature.TCPWorkersOf(balancer), " "), Began: time.Now()}
-		client, err := localcluster.DialTCP(r.TCP[balancer], connectionPatience)
+		client, err := standin.DialTCP(r.TCP[balancer], connectionPatience)
 		if err == nil {
 			err = client.Echo(data)
 			client.Close()
@@ -77,7 +77,7 @@ func (l *localRunner) runTCPClient(number int, balancer string) {
 }
 
 // recordConnection completes and records an operation. The client is nil if it has not reached a worker.
-func (l *localRunner) recordConnection(o history.Operation, client *localcluster.TCPClient, err error) {
+func (l *localRunner) recordConnection(o history.Operation, client *standin.TCPClient, err error) {
 	o.Ended, o.Outcome = time.Now(), history.OK
 	if client != nil {
 		o.Worker = client.Worker
@@ -86,7 +86,7 @@ func (l *localRunner) recordConnection(o history.Operation, client *localcluster
 		o.Outcome = history.Unknown
 		o.Note = err.Error()
 	}
-	if errors.As(err, new(localcluster.AlteredError)) {
+	if errors.As(err, new(standin.AlteredError)) {
 		o.Saw = history.Altered
 	}
 	l.record.Add(o)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/standin"
 )
 
 // A Release is a version of the application. Its page /shop/release responds with Number and the number of
@@ -110,7 +111,7 @@ func (k *scenario) roll(r Release, wantUpdated []string, flags ...string) {
 		// The default of --observe is a minute only with the default of --settle.
 		args := slices.Concat([]string{"workers", "roll", "--context", "/shop", "--idle", idle, "--settle", "2s", "--observe", "1m", "--deadline", "5m"}, flags, []string{"--"})
 		var updated []string
-		k.c.Must(localcluster.Deploy(func(command []string) { got = k.try(append(args, command...)...) }, func(name string) error {
+		k.c.Must(standin.Deploy(func(command []string) { got = k.try(append(args, command...)...) }, func(name string) error {
 			updated = append(updated, name)
 			k.deploy(name, r)
 			return nil

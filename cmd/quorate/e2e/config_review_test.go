@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/faultnet"
 )
 
 func TestSettingsAreReviewedAndUndone(t *testing.T) {
@@ -105,7 +106,7 @@ func TestHeaderValueFromAFile(t *testing.T) {
 
 func TestTokenIsRevokedDuringAPartition(t *testing.T) {
 	t.Parallel()
-	dir, network := t.TempDir(), localcluster.NewNetwork()
+	dir, network := t.TempDir(), faultnet.NewNetwork()
 	t.Cleanup(network.Close)
 	var ops struct{ Token, Line string }
 	c := e2ekit.NewCluster(t, localcluster.Config{Network: network})
@@ -166,13 +167,13 @@ func TestTokenIsRevokedDuringAPartition(t *testing.T) {
 	c.WantOutput("backup "+dir+"/backup"+asOps, 0)
 	e2ekit.AwaitCLI(t, c, "replicas transfer lb1"+asOps, 0)
 
-	network.Set(localcluster.CutOff("lb3"))
+	network.Set(faultnet.CutOff("lb3"))
 	c.WantOutput("tokens revoke alice"+asOps, 0, "not confirmed by lb3")
 	want(0, alice, http.StatusUnauthorized)
 	want(1, alice, http.StatusUnauthorized)
 	await(streams[0])
 	want(2, ops.Token, http.StatusOK)
-	network.Set(func(localcluster.Way) localcluster.Trouble { return localcluster.Trouble{} })
+	network.Set(func(faultnet.Way) faultnet.Trouble { return faultnet.Trouble{} })
 	await(streams[1])
 	want(2, alice, http.StatusUnauthorized)
 

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/standin"
 )
 
 func TestRollStopsAtAFailureAndResumes(t *testing.T) {
@@ -33,7 +34,7 @@ func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 		var order []string
 		var code int
 		var out, errs string
-		c.Must(localcluster.Deploy(func(command []string) {
+		c.Must(standin.Deploy(func(command []string) {
 			code, out, errs = c.RunCLI(1, append(strings.Fields("workers roll --context /shop --idle 500ms --settle 0s "+flags+" --"), command...)...)
 		}, func(name string) error {
 			if order = append(order, name); strings.Contains(meanwhile, " ") {
@@ -94,7 +95,7 @@ func TestRollDuringMaintenanceOfASite(t *testing.T) {
 	// The new version responds to its health check with the given status.
 	roll := func(flags string, status, wantCode int, wantTexts ...string) {
 		t.Helper()
-		c.Must(localcluster.Deploy(func(command []string) {
+		c.Must(standin.Deploy(func(command []string) {
 			args := strings.Fields("workers roll --context shop.example/shop --idle 500ms --settle 0s " + flags + " --")
 			code, out, errs := c.RunCLI(1, append(args, command...)...)
 			for _, text := range wantTexts {

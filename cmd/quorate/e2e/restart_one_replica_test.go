@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/standin"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -28,16 +29,16 @@ import (
 
 // startWithTCP starts a single replica with a TCP listener for the balancer db, and returns a function that
 // connects to its worker. shared has further shared settings, each followed by a comma.
-func startWithTCP(t *testing.T, shared string, set ...string) (*e2ekit.Cluster, func() (*localcluster.TCPClient, error)) {
+func startWithTCP(t *testing.T, shared string, set ...string) (*e2ekit.Cluster, func() (*standin.TCPClient, error)) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, TCP: []string{"db"}, Set: set})
-	worker, err := localcluster.StartTCPWorker("db1", func(string) {})
+	worker, err := standin.StartTCPWorker("db1", func(string) {})
 	c.Must(err)
 	t.Cleanup(worker.Kill)
 	c.StartAll()
 	e2ekit.AwaitCLI(t, c, "config apply "+c.WriteShared("%s workers: [{name: db1, url: %q, balancer: db}]", shared, worker.URL()), 0)
 	c.AwaitWorkersUp("db1")
-	return c, func() (*localcluster.TCPClient, error) {
-		conn, err := localcluster.DialTCP(c.Replicas[0].TCP["db"], e2ekit.Timeout)
+	return c, func() (*standin.TCPClient, error) {
+		conn, err := standin.DialTCP(c.Replicas[0].TCP["db"], e2ekit.Timeout)
 		if err == nil {
 			t.Cleanup(conn.Close)
 		}
@@ -104,7 +105,7 @@ func TestRestartsUnderLoadKeepLimitsAndCounts(t *testing.T) {
 		cfg.Visit = loadgen.Browse(loadgen.Request{Method: http.MethodPost, Path: "/shop/"})
 		loads = append(loads, loadgen.Start(t, cfg))
 	}
-	var connections []*localcluster.TCPClient
+	var connections []*standin.TCPClient
 	var staying []api.OldProcess
 	var leaving []int
 	for i := range restarts {
@@ -137,7 +138,7 @@ func TestRestartsUnderLoadKeepLimitsAndCounts(t *testing.T) {
 	c.Must(syscall.Kill(staying[1].PID, syscall.SIGTERM))
 	connections[1].Close()
 	awaitExit(t, staying[1].PID)
-	for _, conn := range []*localcluster.TCPClient{connections[0], connections[2]} {
+	for _, conn := range []*standin.TCPClient{connections[0], connections[2]} {
 		c.Must(conn.Echo([]byte("x")))
 		conn.Close()
 	}

@@ -53,7 +53,7 @@ func (s *Settings) SetLayout(l Layout) {
 		networks := []string{WorkerHost(name) + "/32"}
 		for i, zone := range l {
 			if zone == name {
-				networks = append(networks, fmt.Sprintf("127.0.0.%d/32", i+2)) // as localcluster.Network assigns them
+				networks = append(networks, fmt.Sprintf("127.0.0.%d/32", i+2)) // as faultnet.Network assigns them
 			}
 		}
 		zones = append(zones, fmt.Sprintf("name: %s, networks: [%s]", name, strings.Join(networks, ", ")))

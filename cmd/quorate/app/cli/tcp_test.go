@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/standin"
 	"github.com/quorate/quorate/test/testenv"
 )
 
-func startTCPWorker(t *testing.T, name string) *localcluster.TCPWorker {
+func startTCPWorker(t *testing.T, name string) *standin.TCPWorker {
 	t.Helper()
-	w, err := localcluster.StartTCPWorker(name, func(received string) { t.Errorf("%s has received %q", name, received) })
+	w, err := standin.StartTCPWorker(name, func(received string) { t.Errorf("%s has received %q", name, received) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,10 +29,10 @@ func startWithTCPListener(t *testing.T, settings ...string) (*servertest.Server,
 }
 
 // connectTCP adds the worker db-1, and opens a connection to it through the listener.
-func connectTCP(t *testing.T, s *servertest.Server, listener string) *localcluster.TCPClient {
+func connectTCP(t *testing.T, s *servertest.Server, listener string) *standin.TCPClient {
 	t.Helper()
 	runAgainst(s, "workers add db-1 --balancer db --url "+startTCPWorker(t, "db-1").URL()).want(t, 0)
-	client, err := localcluster.DialTCP(listener, testenv.Timeout)
+	client, err := standin.DialTCP(listener, testenv.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestTCPListenerWithoutAWorkerDegradesOnlyWhenClientsFail(t *testing.T) {
 	runAgainst(s, "doctor").want(t, 0, "traffic "+listener+": forwards TCP to the balancer db")
 	runAgainst(s, "workers add db-1 --balancer db --url tcp://"+listener).want(t, 1, "connections would loop")
 	testenv.Eventually(t, "the status is degraded", func() bool {
-		if client, err := localcluster.DialTCP(listener, testenv.Timeout); err == nil {
+		if client, err := standin.DialTCP(listener, testenv.Timeout); err == nil {
 			t.Fatalf("%s has responded", client.Worker)
 		}
 		return runAgainst(s, "status").code == 3

@@ -1,6 +1,6 @@
 // Package localcluster runs replicas, workers and clients on the local host. It starts, kills and
-// freezes them, injects faults into the network between them, and queries their status. The demo,
-// the end-to-end tests, the benchmarks and jepsen-lite use it.
+// freezes them, and queries their status. The demo, the end-to-end tests, the benchmarks and
+// jepsen-lite use it.
 //
 //	c, err := localcluster.New(localcluster.Config{Program: "bin/quorate", Dir: dir, Replicas: 3})
 //	defer c.Close()
@@ -17,6 +17,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -33,13 +34,19 @@ type Config struct {
 	Replicas int      // number of replicas; a single replica runs standalone
 	Set      []string // KEY=VALUE settings, passed to every replica with --set
 
-	Network *Network // carries the traffic between replicas; if nil, they connect directly
+	Network Network // carries the traffic between replicas; if nil, they connect directly
 
 	UsualPorts bool          // number the ports upward from 8080, 6666 and 7303 (the demo has 7302), if those are free
 	HTTP2      bool          // also accept cleartext HTTP/2 from clients
 	TCP        []string      // balancers for which each replica has a TCP listener
 	LogFormat  string        // default json
 	Drain      time.Duration // replica.drain_timeout; default 20 s
+}
+
+// A Network carries the traffic of replicas and workers. Tests use test/faultnet to inject faults.
+type Network interface {
+	AddGate(r *Replica) error                        // relays the connections to r's cluster and gossip ports
+	Listen(l net.Listener, name string) net.Listener // relays the connections to the named worker
 }
 
 // Cluster is a set of local replicas.
@@ -66,7 +73,7 @@ func New(conf Config) (*Cluster, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.Join = append(c.Join, r.advertisedAddress(r.Gossip))
+		c.Join = append(c.Join, r.AdvertisedAddress(r.Gossip))
 	}
 	for _, r := range c.Replicas {
 		section := ""
@@ -115,7 +122,7 @@ func (c *Cluster) newReplica(name string) (*Replica, error) {
 		r.TCP[balancer] = address
 	}
 	if c.Network != nil {
-		if err := c.Network.addGate(r); err != nil {
+		if err := c.Network.AddGate(r); err != nil {
 			return nil, err
 		}
 	}
@@ -151,8 +158,8 @@ access_log:
 	if section != "" {
 		text += fmt.Sprintf("cluster:\n  address: %q\n  gossip_address: %q\n  join: [\"%s\"]\n  secret_file: %q\n%s",
 			r.Cluster, r.Gossip, strings.Join(c.Join, `", "`), c.Secret, section)
-		if r.host != "" {
-			text += fmt.Sprintf("  advertise_address: %s\n", r.host)
+		if r.AdvertisedHost != "" {
+			text += fmt.Sprintf("  advertise_address: %s\n", r.AdvertisedHost)
 		}
 	}
 	return os.WriteFile(r.File, []byte(text), 0o600)

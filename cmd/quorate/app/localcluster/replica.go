@@ -25,11 +25,12 @@ type Replica struct {
 
 	TCP map[string]string // the addresses of the TCP listeners, by balancer
 
+	AdvertisedHost string // set by a Network; if empty, the listen addresses are advertised unchanged
+
 	// Command, if set, can modify the command before each start.
 	Command func(*exec.Cmd)
 
 	cluster *Cluster
-	host    string // the advertised host; if empty, the listen addresses are advertised unchanged
 	process atomic.Pointer[Process]
 }
 
@@ -66,13 +67,13 @@ func (r *Replica) RestartInPlace() error {
 	})
 }
 
-// advertisedAddress converts a listen address to the address that the other replicas use.
-func (r *Replica) advertisedAddress(address string) string {
-	if r.host == "" {
+// AdvertisedAddress converts a listen address to the address that the other replicas use.
+func (r *Replica) AdvertisedAddress(address string) string {
+	if r.AdvertisedHost == "" {
 		return address
 	}
 	_, port, _ := net.SplitHostPort(address)
-	return net.JoinHostPort(r.host, port)
+	return net.JoinHostPort(r.AdvertisedHost, port)
 }
 
 // Process returns the most recently started process, or nil before the first start.

@@ -26,7 +26,7 @@ type WorkerConfig struct {
 	Log       *slog.Logger  // by default, log output is discarded
 
 	Dial    func(ctx context.Context, network, address string) (net.Conn, error) // connects to the balancers; default net.Dialer
-	Network *Network                                                             // if set, carries the worker's HTTP traffic
+	Network Network                                                              // if set, carries the worker's HTTP traffic
 	// Arrived, if set, is called before each request is handled. The function that it returns is
 	// called afterwards.
 	Arrived func(*http.Request) (answered func())

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/standin"
 )
 
 // The tests in this file check that a page says what is true for clients.
@@ -151,13 +152,13 @@ func TestCheckConsoleDescribesSitesAndWorkers(t *testing.T) {
 		b.waitText("Released.")
 	})
 	b.runSubtest(t, "the connections of a TCP worker", func(t *testing.T) {
-		db, err := localcluster.StartTCPWorker("db-1", func(string) {})
+		db, err := standin.StartTCPWorker("db-1", func(string) {})
 		c.Must(err)
 		defer db.Kill()
 		c.Must(expectOutput(c, 0, "db-1", "workers", "add", "db-1", "--url", db.URL(), "--balancer", "db"))
 		c.AwaitWorkersUp("db-1")
 		for range 2 {
-			conn, err := localcluster.DialTCP(c.Replicas[0].TCP["db"], e2ekit.Timeout)
+			conn, err := standin.DialTCP(c.Replicas[0].TCP["db"], e2ekit.Timeout)
 			c.Must(err)
 			defer conn.Close()
 		}

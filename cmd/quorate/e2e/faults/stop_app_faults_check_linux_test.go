@@ -12,12 +12,13 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/faultnet"
 )
 
 // A worker sends STOP-APP to each proxy in turn and waits for each reply. A fault at the first
 // replica must not delay the effect at the others.
 func TestCheckStopReachesTheOthers(t *testing.T) {
-	network := localcluster.NewNetwork()
+	network := faultnet.NewNetwork()
 	t.Cleanup(network.Close)
 	c := e2ekit.NewCluster(t, localcluster.Config{Network: network, Set: []string{"shared.wait_worker=0s"}}) // so that 503 comes at once
 	c.StartAll()
@@ -74,7 +75,7 @@ func TestCheckStopReachesTheOthers(t *testing.T) {
 	order := append([]int{sick}, others...)
 	var late []time.Duration
 	late = append(late, stop("the leader cut off for longer than 3s", order, others, func() {
-		network.Set(localcluster.CutOff(c.Replicas[sick].Name))
+		network.Set(faultnet.CutOff(c.Replicas[sick].Name))
 		e2ekit.WaitFor(t, e2ekit.Timeout, "no leader for long at "+c.Replicas[sick].Name, func() error { return checkRejectsImmediately(c, sick) })
 	}))
 	network.Set(nil)

@@ -14,28 +14,29 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/standin"
 )
 
 // A tcpCluster is a trio whose replicas each have a TCP listener for the balancer db.
 type tcpCluster struct{ *e2ekit.Cluster }
 
-func (c tcpCluster) startWorker(name string) *localcluster.TCPWorker {
-	w, err := localcluster.StartTCPWorker(name, func(received string) { c.T.Errorf("%s has received %q", name, received) })
+func (c tcpCluster) startWorker(name string) *standin.TCPWorker {
+	w, err := standin.StartTCPWorker(name, func(received string) { c.T.Errorf("%s has received %q", name, received) })
 	c.Must(err)
 	c.T.Cleanup(w.Kill)
 	return w
 }
 
-func (c tcpCluster) connect(replica int) *localcluster.TCPClient {
+func (c tcpCluster) connect(replica int) *standin.TCPClient {
 	c.T.Helper()
-	client, err := localcluster.DialTCP(c.Replicas[replica].TCP["db"], e2ekit.Timeout)
+	client, err := standin.DialTCP(c.Replicas[replica].TCP["db"], e2ekit.Timeout)
 	c.Must(err)
 	c.T.Cleanup(client.Close)
 	return client
 }
 
 // connectTo returns a connection through a replica to the given worker.
-func (c tcpCluster) connectTo(replica int, worker string) (client *localcluster.TCPClient) {
+func (c tcpCluster) connectTo(replica int, worker string) (client *standin.TCPClient) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "a connection to "+worker, func() error {
 		client = c.connect(replica)

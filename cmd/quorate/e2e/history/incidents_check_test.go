@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/faultnet"
 	"github.com/quorate/quorate/test/loadgen"
 )
 
@@ -183,17 +184,17 @@ func TestCheckBundleExplainsBadCanary(t *testing.T) {
 
 func TestCheckBundleExplainsPartition(t *testing.T) {
 	t.Parallel()
-	if err := localcluster.BetweenReplicas(); err != nil {
+	if err := faultnet.BetweenReplicas(); err != nil {
 		t.Skip(err)
 	}
-	network := localcluster.NewNetwork()
+	network := faultnet.NewNetwork()
 	t.Cleanup(network.Close)
 	c := startObservedCluster(t, localcluster.Config{Network: network})
 	old := c.StartWorker("w1", "/shop")
 	awaitShopStatus(c, http.StatusOK)
 
 	// The application moves to a worker of which lb3 cannot learn.
-	network.Set(localcluster.CutOff("lb3"))
+	network.Set(faultnet.CutOff("lb3"))
 	awaitObservation(c, "LOST", 0, 1, 2)
 	_, mcmp := c.Addresses()
 	e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: "w2", Contexts: []string{"/shop"}, Balancers: mcmp[:2]}).Register()

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/test/appserver"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/standin"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -137,7 +138,7 @@ func (k *adoption) move(x *team) {
 		k.run(0, slices.Concat(args, []string{"--dry-run", "--"}, command)...)
 		output = k.run(0, slices.Concat(args, []string{"--"}, command)...)
 	}
-	k.c.Must(localcluster.Deploy(roll, func(route string) error {
+	k.c.Must(standin.Deploy(roll, func(route string) error {
 		err := k.stops[route]()
 		k.checkApplications("while " + route + " restarts")
 		k.stops[route] = x.start(route, x.name)

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/test/appserver"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/standin"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -56,7 +57,7 @@ func TestCheckRollKeepsUsersWhoPause(t *testing.T) {
 	}()
 	var output string
 	began := time.Now()
-	c.Must(localcluster.Deploy(func(command []string) {
+	c.Must(standin.Deploy(func(command []string) {
 		_, _, output = c.RunCLI(0, append([]string{"workers", "roll", "--context", "/shop", "--drain-timeout", "5m", "--"}, command...)...)
 	}, func(route string) error {
 		tomcats[route].Do("reload /shop")

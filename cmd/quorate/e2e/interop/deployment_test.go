@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/childproc"
 	"github.com/quorate/quorate/test/appserver"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/standin"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -135,7 +135,7 @@ func (k *deployScenario) underLoad(what string, f func()) {
 func (k *deployScenario) deploy(what, want string, starts bool, tool func(command []string)) {
 	var stopped []string
 	k.underLoad(what, func() {
-		k.c.Must(localcluster.Deploy(tool, func(route string) error {
+		k.c.Must(standin.Deploy(tool, func(route string) error {
 			stopped = append(stopped, route)
 			err := k.stop(route)
 			if starts {

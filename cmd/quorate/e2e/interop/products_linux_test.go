@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/appserver"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/standin"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -131,7 +131,7 @@ func (k *productScenario) overload(p *product) {
 func (k *productScenario) roll(tomcats *shopTomcats) {
 	k.AwaitWorkersUp("blue1", "blue2")
 	var restarted []string
-	k.Must(localcluster.Deploy(func(command []string) {
+	k.Must(standin.Deploy(func(command []string) {
 		k.run(append([]string{"workers", "roll", "--context", "shop.example/", "--idle", "1s", "--settle", "1s", "--"}, command...)...)
 	}, func(route string) error {
 		restarted = append(restarted, route)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/faultnet"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -112,7 +113,7 @@ func testRestartBetweenRequests(t *testing.T, p workerProtocol, times int) {
 			// were not accepted yet, and for systems that cannot confirm the arrival.
 			time.Sleep(time.Millisecond)
 			testenv.Eventually(t, "each FIN or RST has arrived", func() bool {
-				return !slices.ContainsFunc(open, localcluster.IsPeerConnected)
+				return !slices.ContainsFunc(open, faultnet.IsPeerConnected)
 			})
 			connections += o.accepted.Load()
 			l, err := net.Listen("tcp", address)

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/scoring"
 	"github.com/quorate/quorate/test/sitetest"
+	"github.com/quorate/quorate/test/standin"
 )
 
 const (
@@ -138,7 +138,7 @@ func (s *shop) roll() {
 			<-step.done
 			return nil
 		}
-		go func() { ended <- localcluster.Deploy(run, awaitRestart) }()
+		go func() { ended <- standin.Deploy(run, awaitRestart) }()
 	}
 	var waiting []rollStep
 	for running := len(s.clusters); running > 0; {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/standin"
 )
 
 // The processes of two releases replace each other in both directions, and each keeps a TCP connection.
@@ -21,7 +22,7 @@ func TestCheckRestartInPlaceBetweenReleases(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "quorate")
 	c.Must(os.Symlink(previous, program))
 	r.Command = func(cmd *exec.Cmd) { cmd.Path, cmd.Args[0] = program, program }
-	worker, err := localcluster.StartTCPWorker("db1", func(string) {})
+	worker, err := standin.StartTCPWorker("db1", func(string) {})
 	c.Must(err)
 	t.Cleanup(worker.Kill)
 	c.StartAll()
@@ -29,9 +30,9 @@ func TestCheckRestartInPlaceBetweenReleases(t *testing.T) {
 	c.AwaitWorkersUp("db1")
 
 	first := r.PID()
-	var connections []*localcluster.TCPClient
+	var connections []*standin.TCPClient
 	for i, next := range []string{c.Program, c.Program, previous, c.Program} {
-		conn, err := localcluster.DialTCP(r.TCP["db"], e2ekit.Timeout)
+		conn, err := standin.DialTCP(r.TCP["db"], e2ekit.Timeout)
 		c.Must(err)
 		t.Cleanup(conn.Close)
 		connections = append(connections, conn)

@@ -1,4 +1,4 @@
-package localcluster
+package faultnet
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 )
 
 // BetweenReplicas returns an error if a Network cannot carry the traffic between replicas on this
@@ -22,7 +24,7 @@ type gates struct {
 }
 
 type gate struct {
-	replica *Replica
+	replica *localcluster.Replica
 	tcp     []net.Listener
 	udp     *net.UDPConn
 }
@@ -42,10 +44,10 @@ func (g *gates) close() {
 	}
 }
 
-// addGate starts a gate in front of the ports of r.
-func (n *Network) addGate(r *Replica) error {
-	r.host = fmt.Sprintf("127.0.0.%d", len(n.gates.list())+2)
-	at, err := net.ResolveUDPAddr("udp", r.advertisedAddress(r.Gossip))
+// AddGate starts a gate in front of the ports of r.
+func (n *Network) AddGate(r *localcluster.Replica) error {
+	r.AdvertisedHost = fmt.Sprintf("127.0.0.%d", len(n.gates.list())+2)
+	at, err := net.ResolveUDPAddr("udp", r.AdvertisedAddress(r.Gossip))
 	if err != nil {
 		return err
 	}
@@ -57,7 +59,7 @@ func (n *Network) addGate(r *Replica) error {
 	n.gates.all = append(n.gates.all, x) // from here on, Close closes the gate
 	n.gates.mu.Unlock()
 	for _, inner := range []string{r.Cluster, r.Gossip} {
-		l, err := net.Listen("tcp", r.advertisedAddress(inner))
+		l, err := net.Listen("tcp", r.AdvertisedAddress(inner))
 		if err != nil {
 			return err
 		}

@@ -1,10 +1,12 @@
 //go:build !linux
 
-package localcluster
+package faultnet
 
 import (
 	"errors"
 	"net"
+
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 )
 
 // BetweenReplicas returns an error, because a Network cannot carry the traffic between replicas on
@@ -18,5 +20,5 @@ func (*gates) close() {}
 // peerReplica returns "", because the owner of a socket is unknown on this platform.
 func (*gates) peerReplica(net.Conn) string { return "" }
 
-// addGate does nothing on this platform.
-func (n *Network) addGate(*Replica) error { return nil }
+// AddGate does nothing on this platform.
+func (n *Network) AddGate(*localcluster.Replica) error { return nil }

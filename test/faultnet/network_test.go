@@ -1,4 +1,4 @@
-package localcluster
+package faultnet
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -44,7 +45,7 @@ func TestNetworkCut(t *testing.T) {
 		t.Fatalf("the way that is not cut: %q, %v", got, err)
 	}
 	b.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
-	if got, err := transmit(t, a, b, "hello"); (!errors.Is(err, io.ErrUnexpectedEOF) && !IsTimeout(err)) || got != "" {
+	if got, err := transmit(t, a, b, "hello"); (!errors.Is(err, io.ErrUnexpectedEOF) && !localcluster.IsTimeout(err)) || got != "" {
 		t.Fatalf("the way that is cut: %q, %v", got, err)
 	}
 	if met := n.Met(); met[Way{From: "a", To: "b"}] == 0 || len(met) != 1 {
@@ -66,7 +67,7 @@ func TestNetworkDeliversHeldDataWithTheNextRetransmission(t *testing.T) {
 	n.Set(func(Way) Trouble { return Trouble{Cut: true, Retransmit: interval} })
 	sent := time.Now()
 	io.WriteString(a, "hello")
-	err := Wait(t.Context(), "the data to be held", func() error {
+	err := localcluster.Wait(t.Context(), "the data to be held", func() error {
 		if len(n.Met()) == 0 {
 			return errors.New("no data has met the cut")
 		}
@@ -90,7 +91,7 @@ func TestNetworkResetsAConnectionThatTimesOut(t *testing.T) {
 	n.Set(func(Way) Trouble { return Trouble{Cut: true, Timeout: 10 * time.Millisecond} })
 	a.SetReadDeadline(time.Now().Add(time.Minute))
 	_, err := transmit(t, a, a, "hello")
-	if err == nil || IsTimeout(err) {
+	if err == nil || localcluster.IsTimeout(err) {
 		t.Errorf("the sender's connection is open: %v", err)
 	}
 }
@@ -125,7 +126,7 @@ func TestNetworkReset(t *testing.T) {
 			t.Errorf("from %s: the reader got %q, %v, want 3 bytes and a reset", from, got, err)
 		}
 		ends[0].SetReadDeadline(time.Now().Add(time.Minute))
-		if _, err := ends[0].Read(make([]byte, 1)); err == nil || IsTimeout(err) {
+		if _, err := ends[0].Read(make([]byte, 1)); err == nil || localcluster.IsTimeout(err) {
 			t.Errorf("from %s: the writer's connection is open: %v", from, err)
 		}
 		n.Close()

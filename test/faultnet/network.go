@@ -1,4 +1,5 @@
-package localcluster
+// Package faultnet injects faults into the connections of a local cluster and of its workers.
+package faultnet
 
 import (
 	"io"
@@ -32,13 +33,13 @@ type Trouble struct {
 }
 
 // Network is a user-space relay that can inject faults into each direction of a link. It carries
-// the traffic between replicas whose Config refers to it, and the connections passed to Wrap. It
-// needs no privileges.
+// the traffic between replicas whose localcluster.Config refers to it, and the connections passed to
+// Wrap. It needs no privileges.
 //
-//	n := localcluster.NewNetwork()
+//	n := faultnet.NewNetwork()
 //	defer n.Close()
 //	c, err := localcluster.New(localcluster.Config{Network: n, ...})
-//	n.Set(localcluster.CutOff("lb1"))
+//	n.Set(faultnet.CutOff("lb1"))
 //	n.Set(nil)
 type Network struct {
 	// While NameCallers is true, the Ways of Listen name the replica that has connected. That costs a

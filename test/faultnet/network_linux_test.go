@@ -1,9 +1,11 @@
-package localcluster
+package faultnet
 
 import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 )
 
 // Traffic to a replica passes through its gate, which distinguishes the cluster port from the
@@ -11,7 +13,7 @@ import (
 func TestGateDistinguishesPorts(t *testing.T) {
 	n := NewNetwork()
 	defer n.Close()
-	c, err := New(Config{Dir: t.TempDir(), Replicas: 3, Network: n})
+	c, err := localcluster.New(localcluster.Config{Dir: t.TempDir(), Replicas: 3, Network: n})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +25,7 @@ func TestGateDistinguishesPorts(t *testing.T) {
 		}
 		defer l.Close()
 		n.Set(func(w Way) Trouble { return Trouble{Reset: map[bool]int{true: 2}[w == want]} })
-		out, err := net.Dial("tcp", r.advertisedAddress(port))
+		out, err := net.Dial("tcp", r.AdvertisedAddress(port))
 		if err != nil {
 			t.Fatal(err)
 		}
