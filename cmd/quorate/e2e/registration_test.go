@@ -121,7 +121,7 @@ func registerAndWait(c *e2ekit.Cluster, at int, asks []*localcluster.User, name 
 func timeUntilRouted(me *localcluster.User, path string, once bool, since time.Time) (time.Duration, error) {
 	for end := since.Add(e2ekit.Timeout); ; time.Sleep(2 * time.Millisecond) {
 		sent := time.Now()
-		_, err := me.Ask(path)
+		err := me.Ask(path)
 		if err == nil {
 			return sent.Sub(since), nil
 		}

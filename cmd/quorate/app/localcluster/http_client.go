@@ -45,76 +45,67 @@ func (u *User) HangUp() {
 	}
 }
 
-// Connect opens a connection to the target.
-func (u *User) Connect() error { return u.dial(&Seen{}) }
-
-// dial connects to the target. If that fails and the client is allowed to switch addresses, it
+// Connect connects to the target. If that fails and the client is allowed to switch addresses, it
 // tries the other addresses in turn.
-func (u *User) dial(got *Seen) error {
+func (u *User) Connect() error {
 	for tries := 1; ; tries++ {
 		conn, err := net.DialTimeout("tcp", u.Target(), 5*time.Second)
 		if err == nil {
 			u.Adopt(conn)
 			return nil
 		}
-		reset := oserr.Is(err, syscall.ECONNRESET)
-		if !u.cfg.Move || (!reset && !oserr.Is(err, syscall.ECONNREFUSED)) || tries == 2*len(u.cfg.Targets) {
+		if !u.cfg.Move || !oserr.Is(err, syscall.ECONNRESET, syscall.ECONNREFUSED) || tries == 2*len(u.cfg.Targets) {
 			return err
 		}
-		if reset {
-			got.Reset++
-		}
-		u.nextTarget(got)
+		u.nextTarget()
 	}
 }
 
-func (u *User) nextTarget(got *Seen) {
+func (u *User) nextTarget() {
 	u.target = (u.target + 1) % len(u.cfg.Targets)
-	got.Moves++
 }
 
 // Ask sends a GET request for path, on the existing connection or a new one, and reads the
 // response. It returns an error for any failure that the UsersConfig does not tolerate.
-func (u *User) Ask(path string) (*Seen, error) {
-	got := &Seen{Workers: map[string]int{}}
-	began := time.Now()
-	if u.cfg.Stay > 0 && began.Sub(u.since) >= u.cfg.Stay {
+func (u *User) Ask(path string) error {
+	retries := 0
+	resets := 0
+	if u.cfg.Stay > 0 && time.Since(u.since) >= u.cfg.Stay {
 		u.cookie = ""
 	}
-	for retries := 0; ; {
+	for {
 		if u.Conn == nil {
-			if err := u.dial(got); err != nil {
-				return got, err
+			if err := u.Connect(); err != nil {
+				return err
 			}
 		}
 		u.Conn.SetDeadline(time.Now().Add(responseTimeout))
 		resp, body, begun, err := u.get(path)
 		switch {
 		case err == nil:
-			return got, u.handleResponse(resp, body, got)
+			return u.handleResponse(resp, body)
 		case u.cfg.Retry && retries < len(u.cfg.Targets) && !IsTimeout(err):
 			u.HangUp()
 			retries++
-			got.Again++
-			u.nextTarget(got)
+			u.nextTarget()
 		case begun:
 			u.HangUp()
-			return got, fmt.Errorf("response truncated after %d bytes: %w", len(body), err)
-		case u.cfg.Move && got.Reset < len(u.cfg.Targets) && !IsTimeout(err):
+			return fmt.Errorf("response truncated after %d bytes: %w", len(body), err)
+		case u.cfg.Move && resets < len(u.cfg.Targets) && !IsTimeout(err):
 			u.HangUp()
-			got.Reset++
-			u.nextTarget(got)
+			resets++
+			u.nextTarget()
 		default:
 			u.HangUp()
-			return got, fmt.Errorf("no response: %w", err)
+			return fmt.Errorf("no response: %w", err)
 		}
 	}
 }
 
 // IsTimeout reports whether err is a network timeout.
 func IsTimeout(err error) bool {
-	var n net.Error
-	return errors.As(err, &n) && n.Timeout()
+	n, ok := errors.AsType[net.Error](err)
+	return ok && n.Timeout()
 }
 
 // get sends one request and reads the response. The begun result is true if any part of the
@@ -144,19 +135,17 @@ func (u *User) readResponse(method string) (*http.Response, []byte, error) {
 	return resp, body, err
 }
 
-// handleResponse updates the connection, the session and the statistics after a complete response.
-func (u *User) handleResponse(resp *http.Response, body []byte, got *Seen) error {
+// handleResponse updates the connection and the session after a complete response.
+func (u *User) handleResponse(resp *http.Response, body []byte) error {
 	if resp.Close {
 		u.HangUp()
 	}
 	if resp.Close && u.cfg.Move {
-		u.nextTarget(got)
+		u.nextTarget()
 	}
 	if resp.StatusCode >= 400 {
 		return fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(body)))
 	}
-	worker := resp.Header.Get("X-Worker")
-	got.Workers[worker]++
 	if !u.cfg.Session {
 		return nil
 	}

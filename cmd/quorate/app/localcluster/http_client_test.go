@@ -49,20 +49,25 @@ func TestBrokenConnectionFailsUnlessRetried(t *testing.T) {
 	w := newWorker(t, "w1")
 	targets := []string{startAbortingServer(t), w.Address.String()}
 	for _, retry := range []bool{false, true} {
-		u := StartUsers(UsersConfig{Targets: targets, Users: 1, Rate: 1000, Path: "/shop/", Retry: retry, Session: true})
+		u := StartUsers(UsersConfig{Targets: targets, Users: 1, Rate: 1000, Paths: []string{"/shop/"}, Retry: retry, Session: true})
 		waitFor(t, "requests", func() error {
-			if u.SoFar() < 5 {
+			if u.Requests.Load() < 5 {
 				return io.ErrNoProgress
 			}
 			return nil
 		})
-		got := u.End()
-		if retry && (got.Failures > 0 || got.Again != 1 || got.Moves != 1 || got.Workers["w1"] != got.Requests) {
-			t.Errorf("with retries: %s, %+v", got, got)
+		u.End()
+		requests := u.Requests.Load()
+		failures := u.Failures.Load()
+		if retry && (failures > 0 || w.Served.Load() != requests) {
+			t.Errorf("with retries: %d requests, %d failed, %d served", requests, failures, w.Served.Load())
 		}
-		if !retry && (got.Failures != got.Requests || len(got.Failed) != got.Failures || !strings.Contains(got.Failed[0], "no response: EOF")) {
-			t.Errorf("without retries: %s", got)
+		if !retry && failures != requests {
+			t.Errorf("without retries: %d requests, %d failed", requests, failures)
 		}
+	}
+	if err := NewUser(targets[0]).Ask("/shop/"); err == nil || !strings.Contains(err.Error(), "no response: EOF") {
+		t.Errorf("without retries: %v", err)
 	}
 }
 
@@ -73,7 +78,7 @@ func TestSessionIsRenewedAfterStay(t *testing.T) {
 	defer me.HangUp()
 	var sessions []string
 	for range 3 {
-		if _, err := me.Ask("/shop/"); err != nil {
+		if err := me.Ask("/shop/"); err != nil {
 			t.Fatal(err)
 		}
 		sessions = append(sessions, me.cookie)

@@ -60,7 +60,7 @@ func TestLoneReplicaRoutesByLastKnownState(t *testing.T) {
 		first.Adopt(conn)
 		acknowledged := []string{fmt.Sprintf("/last%d", i), "/shop", "/app0", "/app1", "/app2"}
 		for n, path := range acknowledged {
-			if _, err := first.Ask(path + "/"); err != nil {
+			if err := first.Ask(path + "/"); err != nil {
 				t.Errorf("%s alone: request %d, %s/: %v", r.Name, n+1, path, err)
 			}
 		}

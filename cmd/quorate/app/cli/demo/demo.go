@@ -124,20 +124,20 @@ func (d *demo) run(ctx context.Context) error {
 			return d.runWorker(workers, localcluster.WorkerConfig{Name: "w" + strconv.Itoa(i+1), Contexts: []string{"/shop", "/api"}})
 		})
 	}
-	var seen localcluster.Seen
+	users := new(localcluster.Users)
 	if err = d.waitUntilReady(ctx); err == nil {
 		err = d.setSessionTimeout(ctx)
 	}
 	if err == nil {
 		d.printIntro(time.Since(start), os.Args[0])
-		seen = d.generateTraffic(ctx)
+		users = d.generateTraffic(ctx)
 	}
 	stopWorkers()
 	err = errors.Join(err, apps.Wait())
 	stopChildren()
 	err = errors.Join(err, replicas.Wait())
 	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
-		fmt.Fprintf(d.g.Stdout, "\n%d requests, %s. Demo stopped.\n", seen.Requests, d.describeErrors(seen.Failures))
+		fmt.Fprintf(d.g.Stdout, "\n%d requests, %s. Demo stopped.\n", users.Requests.Load(), d.describeErrors(int(users.Failures.Load())))
 		return nil
 	}
 	return err
@@ -274,21 +274,20 @@ func (d *demo) setSessionTimeout(ctx context.Context) error {
 	return err
 }
 
-// generateTraffic sends requests and prints progress until ctx is canceled. It returns the totals.
-func (d *demo) generateTraffic(ctx context.Context) (seen localcluster.Seen) {
-	requests, failures := func() int { return 0 }, func() int { return 0 }
+// generateTraffic sends requests and prints progress until ctx is canceled. It returns the clients, which
+// have the totals.
+func (d *demo) generateTraffic(ctx context.Context) *localcluster.Users {
+	users := new(localcluster.Users)
 	if d.rate > 0 && d.workers > 0 {
 		// Like a browser that knows several addresses of a site, each client tries the next replica
 		// when a connection breaks. Sessions last only a few seconds, so that a drain can complete.
-		conf := localcluster.UsersConfig{Users: 8, Rate: float64(d.rate), Session: true, Stay: 5 * time.Second, Move: true, Retry: true, Paths: func(user, _ int) string {
-			return []string{"/shop/", "/api/plain", "/shop/", "/api/"}[user%4]
-		}}
+		conf := localcluster.UsersConfig{Users: 8, Rate: float64(d.rate), Session: true, Stay: 5 * time.Second, Move: true, Retry: true,
+			Paths: []string{"/shop/", "/api/plain", "/shop/", "/api/"}}
 		for _, r := range d.cluster.Replicas {
 			conf.Targets = append(conf.Targets, r.Traffic)
 		}
-		users := localcluster.StartUsers(conf)
-		requests, failures = users.SoFar, users.Failures
-		defer func() { seen = *users.End() }()
+		users = localcluster.StartUsers(conf)
+		defer users.End()
 	}
 	var canary demoCanary
 	defer canary.end()
@@ -301,8 +300,8 @@ func (d *demo) generateTraffic(ctx context.Context) (seen localcluster.Seen) {
 				break
 			}
 		}
-		p.Say("%s  %d requests, %s, leader %s", time.Now().UTC().Format("15:04:05"), requests(), d.describeErrors(failures()), *d.leader.Load())
+		p.Say("%s  %d requests, %s, leader %s", time.Now().UTC().Format("15:04:05"), users.Requests.Load(), d.describeErrors(int(users.Failures.Load())), *d.leader.Load())
 	}
 	p.End()
-	return seen
+	return users
 }
