@@ -30,6 +30,6 @@ func dialH2(t testing.TB, addr string, conf *tls.Config, settings ...http2.Setti
 
 // peerClosed reports, without reading, whether the peer has closed c.
 func peerClosed(c *net.TCPConn) bool {
-	w, err := wire.New(c)
+	w, err := wire.Over(c)
 	return err != nil || w.Gone()
 }

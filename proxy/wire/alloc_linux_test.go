@@ -173,7 +173,7 @@ func TestIdleMemory(t *testing.T) {
 	heap, stack := measure()
 	var conns []*Conn
 	for _, c := range mine {
-		conns = append(conns, must(New(c)))
+		conns = append(conns, must(Over(c)))
 	}
 	own, _ := measure()
 	l := make([]countingBuffers, pairs)

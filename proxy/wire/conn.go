@@ -87,10 +87,7 @@ type Buffers interface {
 	Give()        // returns the buffer if the read attempt found no data
 }
 
-// New returns a Conn that takes ownership of c.
-func New(c *net.TCPConn) (*Conn, error) { return Over(c) }
-
-// Over is like New, for any Socket.
+// Over returns a Conn that takes ownership of c.
 func Over(c Socket) (*Conn, error) {
 	raw, err := c.SyscallConn()
 	if err != nil {

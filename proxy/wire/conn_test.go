@@ -319,7 +319,7 @@ func TestLingerBounds(t *testing.T) {
 
 func TestByteCountsMatchOnBothEnds(t *testing.T) {
 	a, b := socketPair(t)
-	c, p := must(New(a)), must(New(b))
+	c, p := must(Over(a)), must(Over(b))
 	server := tls.Server(p.NetConn(), &tls.Config{Certificates: []tls.Certificate{certificate()}})
 	p.Secure(server)
 	done := make(chan error, 1)

@@ -50,7 +50,7 @@ func connect(t testing.TB, l net.Listener) (a, b *net.TCPConn) {
 func plainConn(t testing.TB) (*Conn, *net.TCPConn) {
 	t.Helper()
 	a, b := socketPair(t)
-	c := must(New(a))
+	c := must(Over(a))
 	c.Arm(time.Now(), 0, testTimeout)
 	return c, b
 }

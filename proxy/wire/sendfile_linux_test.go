@@ -28,7 +28,7 @@ func openSendFileTest(t *testing.T) (c *Conn, peer net.Conn, f *os.File, content
 	tcp := accepted.(*net.TCPConn)
 	tcp.SetWriteBuffer(64 << 10)
 	peer.(*net.TCPConn).SetReadBuffer(64 << 10)
-	c, _ = New(tcp)
+	c, _ = Over(tcp)
 	content = make([]byte, 2<<20)
 	rand.NewChaCha8([32]byte{}).Read(content)
 	name := filepath.Join(t.TempDir(), "file")

@@ -2,7 +2,6 @@ package archive
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,11 +19,7 @@ func exportBundle(t *testing.T, r *Reader, redact bool) string {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	write := r.Export
-	if redact {
-		write = func(w io.Writer) error { return r.ExportWith(w, ExportOptions{Redact: true}) }
-	}
-	if err := write(f); err != nil {
+	if err := r.ExportWith(f, ExportOptions{Redact: redact}); err != nil {
 		t.Fatal(err)
 	}
 	return file

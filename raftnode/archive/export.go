@@ -26,10 +26,7 @@ type ExportOptions struct {
 	Attach func(*tar.Writer, fsm.Names) error
 }
 
-// Export writes all archives, unmodified, to a bundle.
-func (r *Reader) Export(w io.Writer) error { return r.ExportWith(w, ExportOptions{}) }
-
-// ExportWith writes the history to a bundle.
+// ExportWith writes the history to a bundle. Without options, it writes all archives unmodified.
 func (r *Reader) ExportWith(w io.Writer, o ExportOptions) error {
 	x := rewriting{after: o.After, mask: o.Mask, replica: r.copies[0].replicaName()}
 	if o.Redact {

@@ -154,7 +154,7 @@ func TestExportReportsItsFailure(t *testing.T) {
 	r, segments := threeSegments(t)
 	in, out := io.Pipe()
 	in.Close()
-	if err := r.Export(out); !errors.Is(err, io.ErrClosedPipe) || !strings.HasPrefix(err.Error(), segments[0].name+": ") {
+	if err := r.ExportWith(out, ExportOptions{}); !errors.Is(err, io.ErrClosedPipe) || !strings.HasPrefix(err.Error(), segments[0].name+": ") {
 		t.Errorf("closed output: %v", err)
 	}
 	failure := errors.New("unreadable observations")
@@ -165,7 +165,7 @@ func TestExportReportsItsFailure(t *testing.T) {
 		t.Error("an unusable directory causes no error")
 	}
 	segments[0].path += "\x00"
-	if err := r.Export(io.Discard); err == nil {
+	if err := r.ExportWith(io.Discard, ExportOptions{}); err == nil {
 		t.Error("a segment that cannot be opened causes no error")
 	}
 }

@@ -49,7 +49,7 @@ func connect(t *testing.T) (*wire.Conn, net.Conn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := wire.New(accepted.(*net.TCPConn))
+	c, err := wire.Over(accepted.(*net.TCPConn))
 	if err != nil {
 		t.Fatal(err)
 	}

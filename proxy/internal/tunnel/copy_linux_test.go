@@ -27,7 +27,7 @@ func connect(t *testing.T) (*wire.Conn, *net.TCPConn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { accepted.Close() })
-	c, err := wire.New(accepted.(*net.TCPConn))
+	c, err := wire.Over(accepted.(*net.TCPConn))
 	if err != nil {
 		t.Fatal(err)
 	}
