@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/test/apitest"
 )
@@ -46,8 +47,8 @@ func TestManagerReportsARefusedCommand(t *testing.T) {
 
 func TestManagerStreamsALargeReplyToALinkFromAnotherSite(t *testing.T) {
 	a := newManagerAPI(t, func(m *Config) {
-		m.Show = func(_ context.Context, what string, _ bool) Shown {
-			return Shown{Type: "text/plain", Write: func(w io.Writer) { io.WriteString(w, what) }}
+		m.Show = func(_ context.Context, what string, _ bool) mcmp.Shown {
+			return mcmp.Shown{Type: "text/plain", Write: func(w io.Writer) { io.WriteString(w, what) }}
 		}
 	})
 	for _, command := range []string{"INFO", "DUMP"} {

@@ -13,13 +13,13 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control"
 	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/mcmp"
 )
 
 // Config configures the page. All callbacks are required and must be safe for concurrent use.
@@ -30,7 +30,7 @@ type Config struct {
 	Control    *control.Control
 
 	// Show returns the reply to INFO or DUMP, with the effective status of each context.
-	Show func(ctx context.Context, what string, asXML bool) Shown
+	Show func(ctx context.Context, what string, asXML bool) mcmp.Shown
 	// Seen returns this replica's runtime information about a node.
 	Seen func(n *fsm.Node) query.Seen
 	// Requests counts the requests in flight for a context on this replica.
@@ -46,16 +46,6 @@ func Pages(c Config) map[string]http.Handler {
 		all["GET "+path+"/{$}"] = m.at(path + "/")
 	}
 	return all
-}
-
-// Shown is the reply to INFO or DUMP.
-type Shown struct {
-	Type  string // content type
-	Body  []byte
-	Stale bool // the state was not confirmed by a quorum
-	Age   time.Duration
-	// Write streams the reply if Body is nil because the reply is too large to buffer.
-	Write func(io.Writer)
 }
 
 // managerPaths holds both spellings of the manager page's path that appear in the httpd

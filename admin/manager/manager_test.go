@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/control/query"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/test/apitest"
 	"github.com/quorate/quorate/test/golden"
 )
@@ -43,11 +44,11 @@ func managerConfig(f *apitest.Cluster) Config {
 		AllowCmd:   true,
 		Version:    "0.1.0",
 		Control:    f.Control(),
-		Show: func(_ context.Context, what string, asXML bool) Shown {
+		Show: func(_ context.Context, what string, asXML bool) mcmp.Shown {
 			if asXML {
-				return Shown{Type: "text/xml", Body: []byte("<" + what + "/>")}
+				return mcmp.Shown{Type: "text/xml", Body: []byte("<" + what + "/>")}
 			}
-			return Shown{Type: "text/plain", Body: []byte(what + "\n"), Stale: true, Age: 3 * time.Second}
+			return mcmp.Shown{Type: "text/plain", Body: []byte(what + "\n"), Stale: true, Age: 3 * time.Second}
 		},
 		Seen: func(n *fsm.Node) query.Seen {
 			return query.Seen{Node: n, OK: n.Load >= 0, Status: "up", Why: "takes new sessions", Elected: 12, Read: 4096, Transferred: 512, Connected: 1}

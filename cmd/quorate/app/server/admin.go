@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"net"
 	"net/http"
 	"net/netip"
@@ -116,10 +115,8 @@ func (s *Server) managerPages() map[string]http.Handler {
 		AllowCmd:   c.AllowCmd,
 		Version:    s.options.Version,
 		Control:    s.control,
-		Show: func(ctx context.Context, what string, asXML bool) manager.Shown {
-			return manager.Shown(s.mcmp.Answer(ctx, what, asXML))
-		},
-		Seen: func(n *fsm.Node) query.Seen { return s.queries.ManagerInfo(n, members()) },
+		Show:       s.mcmp.Answer,
+		Seen:       func(n *fsm.Node) query.Seen { return s.queries.ManagerInfo(n, members()) },
 		Requests: func(r fsm.JVMRoute, vhost int, p fsm.Path) int64 {
 			return s.proxy.Table().InFlightAt(r, vhost, p)
 		},
