@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -263,11 +264,7 @@ func (rs *peerTable) snapshotAll() []peerState {
 func (rs *peerTable) retainOnly(want func(id string) bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for id := range rs.known {
-		if !want(id) {
-			delete(rs.known, id)
-		}
-	}
+	maps.DeleteFunc(rs.known, func(id string, _ *peerState) bool { return !want(id) })
 }
 
 // update calls f with the state of peer id while holding the lock.

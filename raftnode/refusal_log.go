@@ -63,11 +63,7 @@ func (rs *refusalLog) recordRefusal(who, line string, err error, now time.Time) 
 	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for k, t := range rs.logged {
-		if now.Sub(t.last) >= refusalWindow {
-			delete(rs.logged, k)
-		}
-	}
+	maps.DeleteFunc(rs.logged, func(_ refusalKey, t loggedRefusal) bool { return now.Sub(t.last) >= refusalWindow })
 	_, known := rs.logged[key]
 	if !known && len(rs.logged) >= maxRefusals {
 		return false

@@ -3,6 +3,7 @@ package drainclient
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +35,7 @@ func (c Client) String() string {
 const limit = 5
 
 // Top merges the duplicates in a list, and returns the clients that delay a drain the longest.
-func Top(list []Client) (top []Client) {
+func Top(list []Client) []Client {
 	merged := map[[2]string]Client{}
 	for _, c := range list {
 		key := [2]string{c.Address, c.UserAgent}
@@ -43,10 +44,7 @@ func Top(list []Client) (top []Client) {
 		}
 		merged[key] = c
 	}
-	for _, c := range merged {
-		top = append(top, c)
-	}
-	slices.SortFunc(top, func(a, b Client) int {
+	top := slices.SortedFunc(maps.Values(merged), func(a, b Client) int {
 		return cmp.Or(cmp.Compare(b.Streams, a.Streams), cmp.Compare(a.Idle, b.Idle), cmp.Compare(a.Address, b.Address))
 	})
 	return top[:min(len(top), limit)]
