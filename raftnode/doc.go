@@ -21,17 +21,18 @@
 //	propose.go, forward.go                       proposals and linearizable reads
 //	leader_*.go, verify_leader.go, handover.go   leadership
 //	boot_state.go, fsm.go, snapshot.go           the state machine
-//	raft.go, follower_guard.go, transport_*.go   hashicorp/raft and corrections to its RPCs
+//	raft.go, transport_intercept.go              hashicorp/raft
 //	bootstrap.go                                 forming a cluster
 //	rejoin.go, recover.go                        recovery from a corrupt log and from quorum loss
 //	members.go, members_admin.go                 automatic and manual membership changes
 //	rpc.go, report*.go, peer*.go                 RPCs and reports between replicas
 //	divergence.go                                comparison of state hashes
 //	status.go, metrics.go                        status, problems and metrics
-//	disk*.go, ballast.go                         slow, blocked and full disks
+//	disk*.go                                     slow, blocked and full disks
 //	readonly_disk.go                             starting on a read-only file system
 //
-// Package internal/transport implements the cluster port, internal/logstore stores the log, and
-// internal/membership decides which replicas vote. Only raftnode and these packages depend on
-// hashicorp/raft.
+// Package internal/transport implements the cluster port, internal/rafttransport corrects Raft's
+// RPCs, internal/logstore stores the log, internal/datadir has the other files of the data
+// directory, and internal/membership decides which replicas vote. Only raftnode and these packages
+// depend on hashicorp/raft.
 package raftnode
