@@ -67,15 +67,22 @@ type trial struct {
 func (c *Controller) Run(ctx context.Context) error {
 	file := c.loadLosses()
 	for range syncutil.Every(ctx, time.Second) {
-		for _, command := range c.evaluate(time.Now()) {
+		for _, command := range append(c.evaluate(time.Now()), copiesForNewNames(c.State())...) {
 			command.Origin = fsm.FromSystem
 			if err := c.Propose(ctx, command); err != nil && ctx.Err() == nil {
-				c.Log.Warn("failed to change a rollout", "context", string(command.Rollout.Path), "error", err)
+				c.Log.Warn("failed to change a rollout", "context", string(pathOf(&command)), "error", err)
 			}
 		}
 		file.save(c.currentLosses())
 	}
 	return nil
+}
+
+func pathOf(c *fsm.Command) fsm.Path {
+	if c.Rollout != nil {
+		return c.Rollout.Path
+	}
+	return c.LiveVersion().Path
 }
 
 // loadLosses reads the losses that the replica knew before its start, and returns their file.
