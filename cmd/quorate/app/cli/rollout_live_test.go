@@ -164,7 +164,7 @@ func TestNextRolloutNeedsADeploymentAndTheEndOfAnOperatorsDrain(t *testing.T) {
 	v.switchTo("--to green")
 	v.do("rollout finish /shop", "drain --domain blue --context /shop --idle 0s")
 	runAgainst(v.Server, back).want(t, 1, "still runs on old", "--reuse-workers")
-	runAgainst(v.Server, "rollout status /shop").want(t, 1, "Live version of /shop: green (new); no new sessions for old.", "no rollout of")
+	runAgainst(v.Server, "rollout status /shop").want(t, 1, "Live version of /shop: green; served by new; no new sessions for old.", "no rollout of")
 	v.stopOld()
 	runAgainst(v.Server, back).want(t, 1, "old would get no session", "quorate release old")
 	v.startOld("/shop")
@@ -228,7 +228,7 @@ func TestLiveVersionOfAnApplicationWithoutWorkersCanEnd(t *testing.T) {
 	v := startTwoVersions(t)
 	v.do("rollout set-live /shop --to green", "stop new")
 	v.stopOld()
-	runAgainst(v.Server, "rollout status /shop").want(t, 1, "green (no worker is registered)")
+	runAgainst(v.Server, "rollout status /shop").want(t, 1, "green; no worker is registered")
 	if got := runAgainst(v.Server, "rollout").stdout; got != "There are no rollouts.\n" {
 		t.Errorf("the list has a departed application:\n%s", got)
 	}

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -61,8 +60,12 @@ func RolloutCommands(r *api.Rollout) string {
 // LiveVersionLine describes a live version, and names the workers that get no new sessions because of it.
 func LiveVersionLine(v *api.LiveVersion) string {
 	line := "Live version of " + appid.InBalancer(v.Application, v.Qualifier) + ": " + v.Target
-	if workers := cmp.Or(textfmt.Some(v.Workers, 5), "no worker is registered"); workers != v.Target {
-		line += " (" + workers + ")"
+	switch workers := textfmt.Some(v.Workers, 5); workers {
+	case "":
+		line += "; no worker is registered"
+	case v.Target:
+	default:
+		line += "; served by " + workers
 	}
 	if len(v.Others) > 0 {
 		line += "; no new sessions for " + textfmt.Some(v.Others, 5)
