@@ -146,11 +146,26 @@ func (w *Writer) fillGap(ctx context.Context, g Gap) (uint64, error) {
 // the masked entry do not show a changed secret.
 func (r *Record) applyFetched(last uint64, s *fsm.State) (*fsm.State, error) {
 	fetched := r.Results
+	hadSecrets := slices.ContainsFunc(r.Entry.Commands, func(c fsm.Command) bool { return c.Settings != nil && c.Settings.Redacted() != c.Settings })
 	next, err := r.applyAndVerify(last, s)
 	if len(fetched) > 0 {
 		r.Results = fetched
+	} else if err == nil && hadSecrets {
+		markUncomparedSecrets(r.Results)
 	}
 	return next, err
+}
+
+// markUncomparedSecrets notes that the events of a change of the settings come from masked values, so that a revert
+// does not take them as proof that no secret has changed.
+func markUncomparedSecrets(results []fsm.Result) {
+	for _, result := range results {
+		for i := range result.Events {
+			if result.Events[i].Op == fsm.EventSettings {
+				result.Events[i].Detail += "; secrets were not compared"
+			}
+		}
+	}
 }
 
 // applyAndVerify applies r to s, the state at the given index, and returns the next state. It fills
