@@ -93,6 +93,10 @@ type NodeConfig struct {
 	KeepsBalancer bool
 
 	Zone string // the zone that the worker names, or ""; requires schema version 6
+
+	// Unlisted is set for a static worker that `workers add` has added, until shared.workers lists it. It requires
+	// schema version 11.
+	Unlisted bool
 }
 
 // An Entry is the payload of one Raft log entry: a batch of commands that are committed together.

@@ -138,6 +138,7 @@ func TestEachFeatureWaitsForExactlyItsSchemaVersion(t *testing.T) {
 		{10, Command{Op: OpRollout, Rollout: &Rollout{Unnamed: true, ByListedNames: true}}},
 		{10, Command{Op: OpDrain, marks: commandMarks{idle: 1}}},
 		{10, Command{Op: OpHold, marks: commandMarks{isByTeam: true}}},
+		{11, configWith(func(c *NodeConfig) { c.Unlisted = true })},
 		{11, setApplicationCommand(Application{Context: "/", HashesClient: true})},
 		{11, setApplicationCommand(Application{Context: "/tcp:db", ConnectCheck: true})},
 	} {

@@ -20,6 +20,9 @@ var configOp = operation{
 	apply:       applier.applyConfig,
 }
 
+// UnlistedSchema is the schema version from which NodeConfig.Unlisted is stored.
+const UnlistedSchema = 11
+
 func (s *State) validateConfig(c *Command) string {
 	if why := s.validateRoute(c); why != "" {
 		return why
@@ -293,6 +296,7 @@ func (a *NodeConfig) Differences(b *NodeConfig) (names []string) {
 	note(a.Fixed != b.Fixed, "Fixed")
 	note(a.KeepsBalancer != b.KeepsBalancer, "KeepBalancer")
 	note(a.Zone != b.Zone, "Zone")
+	note(a.Unlisted != b.Unlisted, "listed in shared.workers")
 	return names
 }
 

@@ -4,7 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,18 +19,21 @@ func TestPackageIsPure(t *testing.T) {
 		"bufio", "bytes", "cmp", "crypto/sha256", "encoding/binary", "encoding/hex", "errors", "fmt", "hash/crc32", "io", "iter",
 		"math/bits", "slices", "strconv", "strings", "sync",
 		"github.com/hashicorp/go-immutable-radix", "github.com/vmihailenco/msgpack/v5",
+		"github.com/quorate/quorate/fsm/internal/canonical", "github.com/quorate/quorate/fsm/internal/cow",
 	}
-	files, err := os.ReadDir(".")
+	files, err := filepath.Glob("*.go")
+	internal, _ := filepath.Glob("internal/*/*.go")
+	files = append(files, internal...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	set, seen := token.NewFileSet(), 0
 	for _, file := range files {
-		if !strings.HasSuffix(file.Name(), ".go") || strings.HasSuffix(file.Name(), "_test.go") {
+		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}
 		seen++
-		f, err := parser.ParseFile(set, file.Name(), nil, 0)
+		f, err := parser.ParseFile(set, file, nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

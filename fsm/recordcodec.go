@@ -98,6 +98,8 @@ const nodeConfigFields = 18 // without the optional ones
 func (c *NodeConfig) write(w *canonical.Writer) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
+	case c.Unlisted:
+		optional = 4
 	case c.Zone != "":
 		optional = 3
 	case c.KeepsBalancer:
@@ -133,10 +135,13 @@ func (c *NodeConfig) write(w *canonical.Writer) {
 	if optional > 2 {
 		w.Str(c.Zone)
 	}
+	if optional > 3 {
+		w.Bool(c.Unlisted)
+	}
 }
 
 func (c *NodeConfig) read(r *canonical.Reader) {
-	optional := r.ArrayWithUpTo(nodeConfigFields, 3)
+	optional := r.ArrayWithUpTo(nodeConfigFields, 4)
 	c.Balancer = r.InternedStr()
 	c.Domain = r.InternedStr()
 	c.Type = r.InternedStr()
@@ -160,6 +165,7 @@ func (c *NodeConfig) read(r *canonical.Reader) {
 	if optional > 2 {
 		c.Zone = r.InternedStr()
 	}
+	c.Unlisted = optional > 3 && r.Bool()
 }
 
 func (n *Node) write(w *canonical.Writer, version uint16) {

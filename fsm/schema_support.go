@@ -30,6 +30,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "the idle time of a drain is new: " + upgradeAdvice
 	case c.marks.isByTeam && version < teamHoldSchema:
 		return "the team of a hold is new: " + upgradeAdvice
+	case c.Config != nil && c.Config.Unlisted && version < UnlistedSchema:
+		return "the origin of a static worker is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.IsTCP() && version < tcpSchema:
 		return "TCP workers are new: " + upgradeAdvice
 	case c.Rollout != nil && c.Rollout.ByListedNames && version < explicitSchema:

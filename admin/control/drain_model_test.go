@@ -130,6 +130,9 @@ func TestChangeAffectsOnlyTheApplicationsThatItNames(t *testing.T) {
 					t.Fatalf("seed %d: %s of %v goes from %q to %q, but the preview names %v:\n%s",
 						seed, url, applications, before[url], after[url], preview.Applications, strings.Join(story, "\n"))
 				}
+				if q.Alias == "*" && strings.HasSuffix(request, "contexts/hold") && strings.Contains(after[url]+" ", "w4-0"+q.Context+" ") {
+					t.Fatalf("seed %d: %s still goes to %q:\n%s", seed, url, after[url], strings.Join(story, "\n"))
+				}
 				staysOpen := strings.HasSuffix(request, "contexts/hold") && !strings.HasPrefix(after[url], route.OnHold.String())
 				if staysOpen && !slices.ContainsFunc(applications, func(x string) bool { return !slices.Contains(preview.Applications, x) }) {
 					t.Fatalf("seed %d: %s of %v is not held, but goes to %q:\n%s", seed, url, applications, after[url], strings.Join(story, "\n"))

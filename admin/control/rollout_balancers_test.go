@@ -30,14 +30,14 @@ func TestRolloutLeavesAnotherBalancerAlone(t *testing.T) {
 		return a.Call("POST /api/v1/rollouts/"+action, `{"context": "/cart"`+fields+`}`)
 	}
 	act("start", `, "balancer": "prod", "to_workers": ["prod-green"]`).WantStatus(200)
-	act("rollback", "").WantStatus(200)
-	for _, action := range []string{"promote", "resume", "finish"} {
+	for _, action := range []string{"pause", "rollback", "promote", "resume", "finish"} {
 		act(action, "").WantRejected(400, "balancer")
 	}
+	act("rollback", `, "balancer": "prod"`).WantStatus(200)
 	act("finish", `, "balancer": "prod"`).WantStatus(200)
 
 	act("start", `, "balancer": "stage", "to": "green"`).WantStatus(200)
-	act("rollback", "").WantStatus(200)
+	act("rollback", `, "balancer": "stage"`).WantStatus(200)
 	act("finish", `, "balancer": "stage"`).WantStatus(200)
 	for _, route := range []fsm.JVMRoute{"prod-green", "stage-green"} {
 		apitest.WantEqual(t, string(route)+" has lost", a.Cluster.Current().Node(route).Context("", "/cart").NotLive, fsm.HoldDrain)

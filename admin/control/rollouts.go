@@ -34,7 +34,7 @@ func ChangeRollout(action fsm.RolloutAction) Handler[api.RolloutActionRequest, a
 		if err != nil {
 			return api.RolloutResult{}, err
 		}
-		if err := checkRolloutBalancer(q, c, action, x); err != nil {
+		if err := checkRolloutBalancer(q, c, x); err != nil {
 			return api.RolloutResult{}, err
 		}
 		before := c.Observer.Rollout(c.state, x)
@@ -77,11 +77,10 @@ func findRollout(q *api.RolloutActionRequest, st *fsm.State) (*fsm.Rollout, erro
 }
 
 // checkRolloutBalancer refuses an action on x, the only rollout that q matches, if q could also mean another balancer's
-// application. Staging's pipeline would otherwise promote production.
-func checkRolloutBalancer(q *api.RolloutActionRequest, c *Call, action fsm.RolloutAction, x *fsm.Rollout) error {
-	protectsUsers := action == fsm.RolloutPause || action == fsm.RolloutRollBack
+// application. Staging's pipeline would otherwise act on production.
+func checkRolloutBalancer(q *api.RolloutActionRequest, c *Call, x *fsm.Rollout) error {
 	id, err := resolveApplication(c.state, q.Context, "")
-	if err != nil || protectsUsers {
+	if err != nil {
 		return err
 	}
 	id, balancer := appid.Resolve(c.state, id, cmp.Or(q.Balancer, c.by.Balancer))

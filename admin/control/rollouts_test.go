@@ -153,7 +153,8 @@ func TestRolloutActionWithAnImpactNeedsForceUnlessItRollsBack(t *testing.T) {
 		return a.Call("POST /api/v1/rollouts/"+action, `{"context": "a.example/wiki"`+fields+`}`)
 	}
 	act("start", `, "to_workers": ["new"], "steps": [100], "manual": true`).WantStatus(200)
-	act("promote", "").WantStatus(200)
+	apitest.WantContains(t, act("promote", "").WantRejected(409, "").Detail, "the clients of b.example/wiki would still get the old version")
+	act("promote", `, "force": true`).WantStatus(200)
 	refusal := act("finish", "").WantRejected(409, "")
 	apitest.WantContains(t, refusal.Detail, "would leave b.example/wiki without a worker")
 	apitest.WantContains(t, refusal.Hint, "--force")

@@ -89,6 +89,7 @@ func (c *Call) tryChangeSettings(q *api.SettingsRequest, text []byte) (api.Setti
 	change := c.plan(whatif.Settings, commands...)
 	change.Before = st
 	change.Force = q.Force
+	change.IsRevert = q.RevertTo != nil
 	change.DryRun = q.DryRun
 	change.Workers = c.bodies.Workers(text)
 	change.Listeners = c.LocalConfig().Traffic.Listeners

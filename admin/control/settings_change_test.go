@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/admin/control"
+	"github.com/quorate/quorate/admin/control/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
@@ -220,4 +222,34 @@ func TestChangeOfSitesWithAnImpactNeedsForce(t *testing.T) {
 		apitest.WantEqual(t, query, got.Impact, []string{"crm.example/crm"})
 		apitest.WantEqual(t, "it needs --force", got.NeedsForce, query == "?dry_run=true")
 	}
+}
+
+func TestFileRemovesAnAddedWorkerOnlyOnceItHasListedIt(t *testing.T) {
+	const none, listed = "shared: {workers: []}", "shared: {workers: [" + addStatic + "]}"
+	a := newTestAPI(t, nil)
+	a.Call("POST /api/v1/workers", addStatic).WantStatus(200)
+	a.Call("POST /api/v1/workers?replace=true", strings.Replace(addStatic, "}", `, "load": 50}`, 1)).WantStatus(200)
+	a.Call("POST /api/v1/workers?replace=true", addStatic).WantStatus(200)
+	added := a.Cluster.Current()
+	apitest.WantContains(t, a.Call(postSettings, none).WantRejected(409, "shared.workers").Detail, "s1 would be removed")
+	a.Call(postSettings, setStatus).WantStatus(200)
+	a.Call(postSettings+"?force=true", none).WantStatus(200)
+
+	a.Cluster.Reset(added)
+	apitest.WantEqual(t, "the changes", len(apitest.Decode[api.Settings](a.Call(postSettings, listed), 200).Changes), 0)
+	a.Call("POST /api/v1/workers?replace=true", strings.Replace(addStatic, "}", `, "load": 50}`, 1)).WantStatus(200)
+	a.Call(postSettings, none).WantStatus(200)
+}
+
+func TestWorkerCanBeAddedBeforeTheUpgradeIsFinalized(t *testing.T) {
+	openAPI(t, apitest.NewClusterAt(t, fsm.MinSchema), nil).Call("POST /api/v1/workers", addStatic).WantStatus(200)
+}
+
+func TestPrintedWorkerForAllHostsCanBeAppliedBesideANamedSite(t *testing.T) {
+	a := newTestAPI(t, nil)
+	a.Call("POST /api/v1/workers", `{"name": "login", "url": "http://127.0.0.1:1", "hosts": ["*"], "contexts": ["/login"]}`).WantStatus(200)
+	keys := sharedsettings.Describe(a.Cluster.Current(), fsm.OrdinaryValues)
+	printed := keys[slices.IndexFunc(keys, func(k api.SharedKey) bool { return k.Key == "shared.workers" })].Value
+	a.Call("DELETE /api/v1/workers/login", "").WantStatus(200)
+	a.Call(postSettings, "shared:\n  workers:\n    "+printed).WantStatus(200)
 }

@@ -77,6 +77,8 @@ func (c *Call) tryAddWorker(written config.Worker, mayReplace bool) (api.Added, 
 	}
 	change := c.plan(whatif.AddWorker, sharedsettings.RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))...)
 	change.Workers = []config.Worker{written}
+	isListed := known && !now.Node(fsm.JVMRoute(w.Name)).Config.Unlisted
+	change.Commands[0].Config.Unlisted = !isListed && now.Schema() >= fsm.UnlistedSchema
 	now.Guard(&change.Commands[0])
 	done, err := c.commit(change)
 	out.Index = done.index

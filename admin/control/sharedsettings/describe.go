@@ -13,7 +13,7 @@ import (
 func Describe(state *fsm.State, d fsm.Disclosure) []api.SharedKey {
 	settings := state.Settings()
 	hidden := d.Settings(settings)
-	shared := ToConfigWithWorkers(hidden, state)
+	shared := toApplicableConfig(hidden, state)
 	masked := settings.ChangedKeys(hidden)
 	var list []api.SharedKey
 	for _, k := range shared.Keys() {

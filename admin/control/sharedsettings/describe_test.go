@@ -37,7 +37,7 @@ func TestSettingsListMasksSecrets(t *testing.T) {
 		if k := keys["shared.rules"]; !k.Secrets || !k.List || strings.Contains(k.Value, "hunter") || !strings.HasPrefix(k.Value, "- {path_prefix: /api, ") {
 			t.Errorf("%+v", k)
 		}
-		if k := keys["shared.workers"]; k.Secrets || k.Value != "- {name: api-1, url: http://10.0.0.5:9000, contexts: [/api]}\n" {
+		if k := keys["shared.workers"]; k.Secrets || k.Value != `- {name: api-1, url: http://10.0.0.5:9000, contexts: [/api], hosts: ["*"]}`+"\n" {
 			t.Errorf("%+v", k)
 		}
 		if k := keys["shared.no_context_status"]; k.Value != "404" || k.Default != "404" || k.Takes != "400 to 599" || k.Meaning == "" {

@@ -36,3 +36,15 @@ func ToConfigWithWorkers(settings *fsm.Settings, s *fsm.State) config.Shared {
 	shared.Workers = SortedWorkers(StaticWorkers(s, settings.DefaultBalancer))
 	return shared
 }
+
+// toApplicableConfig is like ToConfigWithWorkers, but says that the workers without hosts are meant for all. Applying
+// the result is otherwise refused beside a named site.
+func toApplicableConfig(settings *fsm.Settings, s *fsm.State) config.Shared {
+	shared := ToConfigWithWorkers(settings, s)
+	for i, w := range shared.Workers {
+		if len(w.Hosts) == 0 && !w.IsTCP() && len(s.SitesOf(fsm.Lower(w.Balancer))) == 0 {
+			shared.Workers[i].Hosts = []string{EveryHost}
+		}
+	}
+	return shared
+}

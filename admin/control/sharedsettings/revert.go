@@ -19,7 +19,7 @@ import (
 // replaced only if its rule or application is known not to have changed since. Otherwise it returns an error.
 func (r *Recent) RevertText(then *fsm.State, now *fsm.Settings, index uint64, settingsAfter SettingsAfter) ([]byte, error) {
 	textOf := func(settings *fsm.Settings) []byte {
-		shared := ToConfigWithWorkers(settings, then)
+		shared := toApplicableConfig(settings, then)
 		shared.Voters.Given = false
 		if then.PredatesSiteRequirement() {
 			shared.ServeWithoutSite = now.ServeWithoutSite

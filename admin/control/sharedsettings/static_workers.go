@@ -138,6 +138,7 @@ func (b *Bodies) PlanStaticWorkers(text []byte, now *fsm.State, next *fsm.Settin
 		case !SameWorker(is, w):
 			change(w.Name, is.String(), w.String())
 		default:
+			cmds = append(cmds, listingCommands(now.Node(fsm.JVMRoute(w.Name)))...)
 			continue
 		}
 		if err := CheckZone(w, next, "shared.workers["+strconv.Itoa(i)+"].zone"); err != nil {
@@ -151,6 +152,16 @@ func (b *Bodies) PlanStaticWorkers(text []byte, now *fsm.State, next *fsm.Settin
 		}
 	}
 	return cmds, changes, nil
+}
+
+// listingCommands records that shared.workers lists an unchanged worker, unless the state says so already.
+func listingCommands(n *fsm.Node) []fsm.Command {
+	if !n.Config.Unlisted {
+		return nil
+	}
+	listed := n.Config
+	listed.Unlisted = false
+	return []fsm.Command{{Op: fsm.OpConfig, Route: n.Route, Config: &listed}}
 }
 
 // CheckZone returns an error for the given key if the settings have zones, but not the one that w names.

@@ -39,6 +39,7 @@ type Change struct {
 	Health   Health
 
 	Force, DryRun bool
+	IsRevert      bool // the settings come from the history, not from a file
 
 	Keep    int      // the workers that a Withdrawal must leave to each application
 	Without []string // the workers that count as drained for Keep

@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // idleDrains refuses a rollout that would wait forever, because all known workers of its new version are
@@ -97,4 +98,40 @@ func absentPartOf(st *fsm.State, v *fsm.LiveVersion) string {
 		}
 	}
 	return ""
+}
+
+// skippedHosts reports the host names whose clients stay on the old version although a rollout reaches 100%.
+func skippedHosts(c *Change) []finding {
+	id := c.Commands[0].Rollout
+	was, r := c.Before.RolloutByID(id.Path, id.ID), c.After().RolloutByID(id.Path, id.ID)
+	if r == nil || r.Percent() < 100 || was.Percent() == 100 {
+		return nil
+	}
+	samples := map[address]bool{}
+	for _, n := range c.Before.Nodes() {
+		for _, d := range appid.DeploymentsOf(n, r.Path) {
+			if r.Covers(n.Config.Balancer, d.Aliases) {
+				for _, host := range namesOf(c.Before, n, d.Aliases) {
+					samples[address{host, string(r.Path)}] = true
+				}
+			}
+		}
+	}
+	has := func(reach route.Reach, v fsm.Version) bool {
+		return slices.ContainsFunc(reach.Contexts, func(d route.Deployment) bool {
+			return r.Covers(d.Balancer(), d.Aliases()) && r.VersionOf(d.Node.Record()) == v
+		})
+	}
+	var skipped []string
+	for p := range c.pairsAt(samples) {
+		if has(p.after, fsm.OldVersion) && !has(p.after, fsm.NewVersion) {
+			skipped = append(skipped, p.String())
+		}
+	}
+	if len(skipped) == 0 || len(skipped) == len(samples) { // without any new worker, the aliases are not the cause
+		return nil
+	}
+	list := objection("the clients of %s would still get the old version, because no worker of the new version serves that name", textfmt.Some(skipped, 10))
+	list[0].Hint = "Add the alias to the new workers"
+	return list
 }
