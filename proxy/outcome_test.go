@@ -270,7 +270,7 @@ func TestClientAbandonsOnlyARequestThatItHasSentAtOnce(t *testing.T) {
 }
 
 func TestRequestThatIsAbandonedOnAnOutlierHasHung(t *testing.T) {
-	for state, want := range map[string]outcome.Kind{route.HealthOutlier: outcome.Hung, route.HealthFailing: outcome.Abandoned} {
+	for state, want := range map[string]outcome.Kind{route.HealthOutlier: outcome.Hung, route.HealthUnhealthy: outcome.Abandoned} {
 		_, x := routedExchange(t, 1)
 		x.timing.start = time.Now().Add(-minAbandonedWait)
 		x.trip.since, x.attempts = x.timing.start, x.first[:]

@@ -163,7 +163,7 @@ func TestCandidatesShowTheHealthOfEnabledContexts(t *testing.T) {
 	for _, c := range x.Candidates(w.now) {
 		got = append(got, c.Status)
 	}
-	if want := []string{HealthFailing, HealthOutlier, HealthEjected, StatusDown, StatusUp}; !slices.Equal(got, want) {
+	if want := []string{HealthUnhealthy, HealthOutlier, HealthEjected, StatusDown, StatusUp}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -52,7 +52,7 @@ func TestOnlyEjectionsAreInherited(t *testing.T) {
 		w.start(t, 1, "localhost", 100, "/shop", "/blog")
 		w.start(t, 2, "localhost", 100, "/shop", "/blog")
 	}
-	states := map[string]string{"w1/shop": HealthEjected, "w1/blog": HealthOutlier, "w2/blog": HealthFailing}
+	states := map[string]string{"w1/shop": HealthEjected, "w1/blog": HealthOutlier, "w2/blog": HealthUnhealthy}
 	for d := range old.table.Deployments() {
 		if state := states[d.Node.Route+string(d.Context.Path)]; state != "" {
 			d.Context.SetHealth(&Health{State: state, Reason: "errors"})

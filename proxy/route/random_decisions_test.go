@@ -181,7 +181,7 @@ func (c *randomCluster) change() {
 	case kind == 10:
 		c.configure()
 	default:
-		health := pick(c, nil, &route.Health{State: route.HealthFailing}, &route.Health{State: route.HealthEjected}, &route.Health{State: route.HealthOutlier})
+		health := pick(c, nil, &route.Health{State: route.HealthUnhealthy}, &route.Health{State: route.HealthEjected}, &route.Health{State: route.HealthOutlier})
 		for d := range c.table.Deployments() {
 			if d.Node == n {
 				d.Context.SetChecked(true)

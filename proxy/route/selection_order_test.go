@@ -80,7 +80,7 @@ func (c *zonedCluster) startWithTraits(workers string) map[string][]fsm.JVMRoute
 		case has("unreachable"):
 			d.Node.Doubt("", false)
 		case has("failing"):
-			d.Context.SetHealth(&Health{State: HealthFailing})
+			d.Context.SetHealth(&Health{State: HealthUnhealthy})
 		case has("ejected"):
 			d.Context.SetHealth(&Health{State: HealthEjected})
 		}

@@ -151,7 +151,7 @@ func TestRampFollowsClockRewind(t *testing.T) {
 
 // The requests that an ejected or failing worker would have received must not flood a cold worker.
 func TestSlowStartNextToUnhealthyWorker(t *testing.T) {
-	for _, state := range []string{HealthEjected, HealthFailing} {
+	for _, state := range []string{HealthEjected, HealthUnhealthy} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newFixture()
 			w.advance(0)

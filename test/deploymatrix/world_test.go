@@ -181,7 +181,7 @@ func (w *world) checkHealth() {
 	for d := range w.table.Deployments() {
 		var h *route.Health
 		if !w.workers[d.Node.Route].isHealthy() {
-			h = &route.Health{State: route.HealthFailing, Reason: "503"}
+			h = &route.Health{State: route.HealthUnhealthy, Reason: "503"}
 			report.Unhealthy = append(report.Unhealthy, raftnode.Unhealthy{Route: fsm.JVMRoute(d.Node.Route), VHost: d.VHost, Context: path, State: h.State, Reason: h.Reason})
 		}
 		d.Context.SetHealth(h)

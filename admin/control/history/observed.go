@@ -133,7 +133,7 @@ func markUnhealthy(t *route.Table, p observation.Picture) (names []string) {
 		switch name := f.Context + " on " + f.Route; {
 		case f.IsUnanimous():
 			state, isIgnored := strings.ToLower(f.Op), ignored.include(d.Aliases(), d.Context.Path)
-			isBarred := d.Context.Path.IsTCP() && state == route.HealthFailing && !isIgnored
+			isBarred := d.Context.Path.IsTCP() && state == route.HealthUnhealthy && !isIgnored
 			d.Context.SetHealth(&route.Health{State: state, Reason: f.Detail, Since: f.Time, Barred: isBarred})
 			d.Context.AllFailing.Store(isIgnored)
 			names = append(names, name)

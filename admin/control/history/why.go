@@ -137,7 +137,7 @@ func addDecision(why *api.Why, x *route.Explanation, now time.Time, correct func
 		why.Status = &x.Decision.Status
 	case n.Suspect():
 		why.Problem, why.Consequence = "is unreachable", "503 unless it responds"
-	case x.Decision.Context.Health() != nil && x.Decision.Context.Health().State == route.HealthFailing:
+	case x.Decision.Context.Health() != nil && x.Decision.Context.Health().State == route.HealthUnhealthy:
 		why.Problem, why.Consequence = "fails the health check", "the request may fail"
 	case n.Slow():
 		why.Problem, why.Consequence = "responds slowly", "504 if it does not respond"

@@ -234,7 +234,7 @@ func (m *Monitor) publish(x *member, now time.Time) *route.Health {
 	var h *route.Health
 	switch t := &x.tracker; {
 	case x.check.failure != "":
-		h = &route.Health{State: route.HealthFailing, Reason: x.check.failure, Since: now, Barred: x.isBarred(), Superseded: x.check.isSuperseded}
+		h = &route.Health{State: route.HealthUnhealthy, Reason: x.check.failure, Since: now, Barred: x.isBarred(), Superseded: x.check.isSuperseded}
 	case t.Ejected():
 		h = &route.Health{State: route.HealthEjected, Reason: t.Reason(), Since: now, Experiment: t.Experiment()}
 	case t.Outlier():

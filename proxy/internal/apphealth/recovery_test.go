@@ -27,7 +27,7 @@ func TestSessionStaysWhileItsApplicationRecovers(t *testing.T) {
 	testRecoveryDuringSelection(t,
 		func(d route.Decision) {
 			d.Context.Failure.Fail(failure.Alive, time.Now(), time.Second)
-			d.Context.SetHealth(&route.Health{State: route.HealthFailing})
+			d.Context.SetHealth(&route.Health{State: route.HealthUnhealthy})
 		},
 		func(d route.Decision) {
 			d.Context.SetHealth(nil)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRecoveryStartsRamp(t *testing.T) {
-	for previous, want := range map[string]bool{route.HealthFailing: true, route.HealthEjected: true, route.HealthOutlier: false} {
+	for previous, want := range map[string]bool{route.HealthUnhealthy: true, route.HealthEjected: true, route.HealthOutlier: false} {
 		settings := fsm.DefaultSettings()
 		settings.Applications = []fsm.Application{{Context: "/shop", SlowStart: time.Hour.Milliseconds()}}
 		state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: 1, Time: 1000, Commands: []fsm.Command{

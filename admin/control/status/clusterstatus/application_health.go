@@ -31,7 +31,7 @@ type mergedHealth struct {
 }
 
 // healthSeverity orders the states from least to most severe.
-var healthSeverity = []string{route.HealthOutlier, route.HealthEjected, route.HealthFailing}
+var healthSeverity = []string{route.HealthOutlier, route.HealthEjected, route.HealthUnhealthy}
 
 func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 	merged := clusterHealth{}

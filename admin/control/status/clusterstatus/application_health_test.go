@@ -11,7 +11,7 @@ import (
 )
 
 func TestContextShowsTheHealthThatOneReplicaReports(t *testing.T) {
-	for state, isAvailable := range map[string]bool{route.HealthFailing: true, route.HealthEjected: false} {
+	for state, isAvailable := range map[string]bool{route.HealthUnhealthy: true, route.HealthEjected: false} {
 		in := inputOf(shop.app(fsm.OpEnable, "w1", "a.example", "/api").state(t))
 		in.Members[1].Report.Unhealthy = []raftnode.Unhealthy{{Route: "w1", VHost: 1, Context: "/shop", State: state, Reason: "500", Age: 1000}}
 		list, cache := in.Workers(raftnode.Applied{State: in.State}, nil)

@@ -229,7 +229,7 @@ func TestDrainPreviewFollowsRouting(t *testing.T) {
 	} {
 		in := inputOf(c.state(t))
 		for _, r := range c.failing {
-			reportEverywhere(in, raftnode.Unhealthy{Route: r, VHost: 1, Context: "/shop", State: route.HealthFailing})
+			reportEverywhere(in, raftnode.Unhealthy{Route: r, VHost: 1, Context: "/shop", State: route.HealthUnhealthy})
 		}
 		if got := strings.Join(in.UnservedWithout("w1", c.path, ""), " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -245,9 +245,9 @@ func TestMinWorkersExcludesUnhealthyApplications(t *testing.T) {
 		want   int
 	}{
 		"healthy":                {raftnode.Unhealthy{}, 2},
-		"failing":                {raftnode.Unhealthy{State: route.HealthFailing}, 1},
+		"failing":                {raftnode.Unhealthy{State: route.HealthUnhealthy}, 1},
 		"outlier in rotation":    {raftnode.Unhealthy{State: route.HealthOutlier}, 2},
-		"failing on all workers": {raftnode.Unhealthy{State: route.HealthFailing, AllFailing: true}, 2},
+		"failing on all workers": {raftnode.Unhealthy{State: route.HealthUnhealthy, AllFailing: true}, 2},
 	} {
 		in := inputOf(s.state(t))
 		c.health.Route, c.health.VHost, c.health.Context = "w1", 1, "/shop"

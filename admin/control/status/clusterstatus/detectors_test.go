@@ -140,8 +140,8 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.TokensDiffer, nil, digestsDiffer("admin.tokens_file")},
 		{problem.SettingsDiffer, nil, digestsDiffer("upstream.connect_timeout")},
 		{problem.WorkerOutlier, nil, unhealthy(route.HealthOutlier, false)},
-		{problem.HealthCheckFailing, nil, unhealthy(route.HealthFailing, false)},
-		{problem.AllChecksFailing, nil, unhealthy(route.HealthFailing, true)},
+		{problem.HealthCheckFailing, nil, unhealthy(route.HealthUnhealthy, false)},
+		{problem.AllChecksFailing, nil, unhealthy(route.HealthUnhealthy, true)},
 		{problem.Overloaded, nil, func(in *Input) {
 			in.Queues = []overload.Usage{{Application: "/shop"}}
 			in.Members[1].Report.Queues = []overload.Usage{{Application: "/shop", OverloadedSince: testTime}}

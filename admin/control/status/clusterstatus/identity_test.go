@@ -29,8 +29,8 @@ func TestHealthProblemsTellSitesWithACommonAliasApart(t *testing.T) {
 	in := inputOf(tomcatSites.state(t))
 	vhost := in.State.Node("w1").VHosts[0].ID
 	in.Members[0].Report.Unhealthy = []raftnode.Unhealthy{
-		{Route: "w1", VHost: vhost, Context: "/", Alias: "localhost", State: route.HealthFailing, AllFailing: true},
-		{Route: "w2", VHost: vhost, Context: "/", Alias: "localhost", State: route.HealthFailing, AllFailing: true},
+		{Route: "w1", VHost: vhost, Context: "/", Alias: "localhost", State: route.HealthUnhealthy, AllFailing: true},
+		{Route: "w2", VHost: vhost, Context: "/", Alias: "localhost", State: route.HealthUnhealthy, AllFailing: true},
 		{Route: "w3", VHost: vhost, Context: "/", Alias: "localhost", State: route.HealthOutlier},
 	}
 	s := Build(in)

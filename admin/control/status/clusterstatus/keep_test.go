@@ -29,7 +29,7 @@ func TestKeepCountsSubstitutesThatAreNoWorse(t *testing.T) {
 	failing := func(vhost int, isIgnored bool, workers ...fsm.JVMRoute) func(*Input) {
 		return func(in *Input) {
 			for _, r := range workers {
-				reportEverywhere(in, raftnode.Unhealthy{Route: r, VHost: vhost, Context: "/", State: route.HealthFailing, AllFailing: isIgnored})
+				reportEverywhere(in, raftnode.Unhealthy{Route: r, VHost: vhost, Context: "/", State: route.HealthUnhealthy, AllFailing: isIgnored})
 			}
 		}
 	}
@@ -116,7 +116,7 @@ func TestOnlyAReplicaThatReportsObstaclesContradictsASilence(t *testing.T) {
 func TestWitnessDoesNotHideAFailingCheck(t *testing.T) {
 	in := inputOf(scenario{}.worker("w1", "blue", "a.example", "/").state(t))
 	makeWitness(&in.Members[0])
-	in.Members[1].Report.Unhealthy = []raftnode.Unhealthy{{Route: "w1", VHost: 1, Context: "/", State: route.HealthFailing}}
+	in.Members[1].Report.Unhealthy = []raftnode.Unhealthy{{Route: "w1", VHost: 1, Context: "/", State: route.HealthUnhealthy}}
 	if w := firstWorker(in); w.Usable || w.Why != "the application fails its health check" {
 		t.Errorf("%+v", w)
 	}
@@ -217,7 +217,7 @@ func TestBrokenWorkerCanGiveWayOnlyToOneThatIsNoWorse(t *testing.T) {
 	wantEqual(t, "frozen instead of unreachable", in.FailedFor(drain), nil)
 
 	in = inputOf(shop.state(t))
-	reportEverywhere(in, raftnode.Unhealthy{Route: "w1", VHost: 1, Context: "/shop", State: route.HealthFailing})
+	reportEverywhere(in, raftnode.Unhealthy{Route: "w1", VHost: 1, Context: "/shop", State: route.HealthUnhealthy})
 	loseWorkers(in, 1, "w2")
 	wantEqual(t, "suspect instead of unhealthy", in.FailedFor(drain), nil)
 }

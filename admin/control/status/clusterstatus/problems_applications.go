@@ -41,7 +41,7 @@ func healthProblems(a *analysis) (list []api.Problem) {
 			}
 			p := api.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: cmp.Or(name.Host, h.alias), Host: name.Host, Worker: string(w.node.Route),
 				Detail: fmt.Sprintf("%s on worker %s %s", name, w.node.Route, &h.ContextHealth)}
-			if h.State == route.HealthFailing {
+			if h.State == route.HealthUnhealthy {
 				p.Code = problem.HealthCheckFailing
 			}
 			app := application{name, w.node.Config.Balancer}

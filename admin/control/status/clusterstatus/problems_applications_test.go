@@ -16,7 +16,7 @@ func TestHealthProblemsOmitHeldAndUnreachableWorkers(t *testing.T) {
 	loseWorkers(in, 0, "w4")
 	loseWorkers(in, 1, "w4")
 	for i, n := range in.State.Nodes() {
-		reportEverywhere(in, raftnode.Unhealthy{Route: n.Route, VHost: 1, Context: "/shop", State: route.HealthFailing})
+		reportEverywhere(in, raftnode.Unhealthy{Route: n.Route, VHost: 1, Context: "/shop", State: route.HealthUnhealthy})
 		in.Members[0].Report.Unhealthy[i].AllFailing = true // one replica's word is enough
 	}
 	var got [][2]string
@@ -52,7 +52,7 @@ func TestRunningRolloutIsNoProblem(t *testing.T) {
 
 func TestHealthProblemsExplainThatTheCheckIsIgnored(t *testing.T) {
 	in := inputOf(shop.state(t))
-	reportEverywhere(in, raftnode.Unhealthy{Route: "w1", VHost: 1, Context: "/shop", State: route.HealthFailing, AllFailing: true})
+	reportEverywhere(in, raftnode.Unhealthy{Route: "w1", VHost: 1, Context: "/shop", State: route.HealthUnhealthy, AllFailing: true})
 	wantEqual(t, "detail", healthProblems(analyze(in))[0].Detail, "a.example/shop fails its health check on all workers "+
 		"that accept new sessions in the balancer blue, so the check is ignored and traffic continues")
 }

@@ -57,7 +57,7 @@ func TestTCPWorkersCannotMoveToAnotherBalancer(t *testing.T) {
 
 func TestStatusOfDatabasesWithRoles(t *testing.T) {
 	failing := func(worker fsm.JVMRoute) raftnode.Unhealthy {
-		return raftnode.Unhealthy{Route: worker, VHost: 1, Context: "/tcp:db", State: route.HealthFailing, Barred: true}
+		return raftnode.Unhealthy{Route: worker, VHost: 1, Context: "/tcp:db", State: route.HealthUnhealthy, Barred: true}
 	}
 	standby := func(worker fsm.JVMRoute) raftnode.Unhealthy {
 		u := failing(worker)
@@ -87,7 +87,7 @@ func TestStatusOfDatabasesWithRoles(t *testing.T) {
 
 func TestStandbyIsNotDescribedAsFailing(t *testing.T) {
 	in := inputOf(scenario{}.tcpWorker("t1", "db").state(t))
-	reportEverywhere(in, raftnode.Unhealthy{Route: "t1", VHost: 1, Context: "/tcp:db", State: route.HealthFailing, Barred: true, Standby: true})
+	reportEverywhere(in, raftnode.Unhealthy{Route: "t1", VHost: 1, Context: "/tcp:db", State: route.HealthUnhealthy, Barred: true, Standby: true})
 	list, _ := in.View.Workers(raftnode.Applied{State: in.State}, nil)
 	w := list.Workers[0]
 	if w.Usable || !strings.HasPrefix(w.Why, "on standby") || w.Contexts[0].Health.Phrase() != "is on standby" {

@@ -15,9 +15,9 @@ func TestOneFailedCheckMakesAWorkerUnprovenBeforeItHasFailed(t *testing.T) {
 	worker := git.worker(0)
 	for name, change := range map[string]func(*Input, route.Deployment){
 		"passed":      nil,
-		"failed here": func(_ *Input, d route.Deployment) { d.Context.SetHealth(&route.Health{State: route.HealthFailing}) },
+		"failed here": func(_ *Input, d route.Deployment) { d.Context.SetHealth(&route.Health{State: route.HealthUnhealthy}) },
 		"failed elsewhere": func(in *Input, d route.Deployment) {
-			in.Members[1].Report.Unhealthy = []raftnode.Unhealthy{{Route: worker, VHost: d.VHost, Context: "/", State: route.HealthFailing}}
+			in.Members[1].Report.Unhealthy = []raftnode.Unhealthy{{Route: worker, VHost: d.VHost, Context: "/", State: route.HealthUnhealthy}}
 		},
 		"not probed yet": func(in *Input, _ route.Deployment) { in.Probes = map[fsm.JVMRoute]Probe{worker: {Unchecked: true}} },
 	} {
@@ -58,7 +58,7 @@ func TestFailureOfOneSiteDoesNotCountForAnotherOnTheSameWorker(t *testing.T) {
 	for d := range in.Table.Deployments() {
 		if d.Node.Route == string(worker) && d.Aliases()[0] == "git.example" {
 			for i := range in.Members {
-				in.Members[i].Report.Unhealthy = []raftnode.Unhealthy{{Route: worker, VHost: d.VHost, Context: "/", State: route.HealthFailing}}
+				in.Members[i].Report.Unhealthy = []raftnode.Unhealthy{{Route: worker, VHost: d.VHost, Context: "/", State: route.HealthUnhealthy}}
 			}
 		}
 	}

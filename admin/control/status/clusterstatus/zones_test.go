@@ -122,7 +122,7 @@ func TestSingleZoneApplications(t *testing.T) {
 		workerIn("b", "w3", "sso.example", "/").
 		workerIn("c", "w4", "git.example", "/down", "/gone").down("w4").
 		workerIn("", "w5", "git.example", "/anywhere").state(t))
-	in.Members[0].Report.Unhealthy = []raftnode.Unhealthy{{Route: "w2", VHost: 1, Context: "/sick", State: route.HealthFailing}}
+	in.Members[0].Report.Unhealthy = []raftnode.Unhealthy{{Route: "w2", VHost: 1, Context: "/sick", State: route.HealthUnhealthy}}
 	in.Members[1].Report.Unhealthy = in.Members[0].Report.Unhealthy
 	want := []string{"Available only in a: git.example/, git.example/down, git.example/held, git.example/sick.", "Available only in b: sso.example/."}
 	if got := Build(in).Zones.SingleZoneNotes(); !slices.Equal(got, want) {

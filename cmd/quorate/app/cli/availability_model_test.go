@@ -95,7 +95,7 @@ func newModelReplica(state *fsm.State, obstacles []string) *modelReplica {
 		d.Context.SetChecked(d.Node != b || !has("unchecked"))
 		switch {
 		case has("check_ignored"), d.Node == b && has("fails_check"):
-			r.markUnhealthy(d, route.HealthFailing, has("check_ignored"))
+			r.markUnhealthy(d, route.HealthUnhealthy, has("check_ignored"))
 		case d.Node == b && has("ejected"):
 			r.markUnhealthy(d, route.HealthEjected, false)
 		}
