@@ -155,7 +155,7 @@ func contextCommands(st *fsm.State, q parameters, op fsm.Op) ([]fsm.Command, *ma
 		}
 		for _, use := range uses {
 			if op == fsm.OpRelease {
-				if refused := checkCanEnable(n, use.Context); refused != nil {
+				if refused := checkCanEnable(st, n, use); refused != nil {
 					return nil, refused
 				}
 			}
@@ -219,11 +219,16 @@ func holdAlias(i *fsm.Intent, h *fsm.VHost, p fsm.Path) string {
 
 // checkCanEnable returns an error if releasing the context would not make it ENABLED, because a
 // broader hold applies or the worker itself has disabled it.
-func checkCanEnable(n *fsm.Node, c *fsm.Context) *managerError {
+func checkCanEnable(st *fsm.State, n *fsm.Node, use managerview.Use) *managerError {
+	c := use.Context
+	for _, h := range st.AppHolds() {
+		isOfThisHost := h.Alias == "" || vhostHasAlias(use.VHost, h.Alias)
+		if h.Path == c.Path && (isOfThisHost || h.Hold == c.Hold) {
+			return memError("Can't enable context %q on one node: it was %s on all workers by %s; to release it, run: %s", c.Path, describeHold(h.Hold.Mode), h.Hold.By,
+				textfmt.Command("quorate", "release").Flag("--context", h.Alias+string(h.Path)))
+		}
+	}
 	switch {
-	case c.Hold.All:
-		return memError("Can't enable context %q on one node: it was %s on all workers by %s; to release it, run: %s", c.Path, describeHold(c.Hold.Mode), c.Hold.By,
-			textfmt.Command("quorate", "release").Flag("--context", string(c.Path)))
 	case c.Hold.Mode != fsm.HoldNone:
 		return nil
 	case n.Hold.Mode != fsm.HoldNone:

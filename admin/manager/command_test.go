@@ -168,5 +168,11 @@ func TestManagerCannotEndAHoldOnAllWorkers(t *testing.T) {
 	a := newManagerAPI(t, nil)
 	a.Call("POST /api/v1/contexts/hold", `{"context": "/api"}`).WantStatus(200)
 	r := a.Call("GET "+admin.ManagerPath+"?Cmd=ENABLE-APP&JVMRoute=app-1&Alias=localhost&Context=/api", "")
-	apitest.WantContains(t, r.Header().Get("Mess"), "quorate release --context /api")
+	apitest.WantContains(t, r.Header().Get("Mess"), "quorate release --context localhost/api")
+
+	a.Call("POST /api/v1/contexts/release", `{"context": "localhost/api"}`).WantStatus(200)
+	r = a.Call("GET "+admin.ManagerPath+"?Cmd=ENABLE-APP&JVMRoute=app-1&Alias=localhost&Context=/api", "")
+	if message := r.Header().Get("Mess"); message != "" {
+		t.Errorf("after the release: %s", message)
+	}
 }
