@@ -32,8 +32,8 @@ import (
 
 // Config configures a Server. Callbacks are required, and must be safe for concurrent use.
 type Config struct {
-	Address  string          // host:port
-	Listener net.Listener    // optional; replaces Address
+	Address  string          // host:port; clients can use that host name without a token
+	Listener net.Listener    // optional; the Server otherwise listens on Address
 	TLS      *tls.Config     // nil for plain HTTP
 	Verified *clientca.Conns // closes a connection whose client certificate is no longer trusted; requires TLS, and can be nil
 	Allowed  []netip.Prefix  // client networks that are allowed access

@@ -52,6 +52,7 @@ func (s *Server) openAdmin() error {
 	a := s.cfg.Admin
 	s.recentSettings.Note(s.replica.State(), true)
 	ac := admin.Config{
+		Address:      a.Address,
 		Allowed:      a.AllowedCIDRs.Or(loopback),
 		Control:      s.control,
 		Queries:      s.queries,
