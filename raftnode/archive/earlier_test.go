@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -160,6 +161,22 @@ func TestFetchedEntriesKeepTheirResults(t *testing.T) {
 	_, err := r.applyFetched(0, before)
 	if err != nil || len(r.Results[0].Events) != 1 {
 		t.Errorf("%+v, %v", r.Results, err)
+	}
+}
+
+// A revert must not conclude from the events of a masked entry that no secret has changed.
+func TestFetchedSettingsWithoutResultsSayThatSecretsWereNotCompared(t *testing.T) {
+	for target, wantNote := range map[string]bool{"https://sso.example/#access_token=hush": true, "https://sso.example/": false} {
+		settings := fsm.DefaultSettings()
+		settings.Rules = []fsm.Rule{{PathPrefix: "/", Action: "redirect", Status: 302, To: target}}
+		r, before, _ := newHistory().next(fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+		r.Results = nil
+		if _, err := r.applyFetched(0, before); err != nil {
+			t.Fatal(err)
+		}
+		if detail := r.Results[0].Events[0].Detail; strings.Contains(detail, "secrets were not compared") != wantNote {
+			t.Errorf("a redirect to %s: %q", target, detail)
+		}
 	}
 }
 
