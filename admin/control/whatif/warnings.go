@@ -22,13 +22,8 @@ func unpublishedWarnings(c *Change) (list []string) {
 	if was.UseAlias == is.UseAlias && reflect.DeepEqual(was.Rules, is.Rules) {
 		return nil
 	}
-	samples := map[address]bool{}
-	for d := range proxy.PreviewTableOf(c.Before).Deployments() {
-		samples[address{otherHosts, string(d.Context.Path)}] = true
-		samples[address{d.Context.ID().Host, string(d.Context.Path)}] = true
-	}
 	isListed := map[appid.ID]bool{}
-	for p := range c.pairsAt(samples) {
+	for p := range c.pairsAt(servedAddresses(c.Before)) {
 		x := p.after.Unpublished
 		if x != nil && p.losesClients() && !isListed[x.Application] && len(list) < maxWarnings {
 			isListed[x.Application] = true
@@ -36,6 +31,24 @@ func unpublishedWarnings(c *Change) (list []string) {
 		}
 	}
 	return list
+}
+
+// servedAddresses returns the path of each application under an unlisted name, its main name, and some of its aliases.
+// The main name is not enough, because its requests can go to a site or to another application.
+func servedAddresses(s *fsm.State) map[address]bool {
+	const maxAliases = 10
+	samples := map[address]bool{}
+	for d := range proxy.PreviewTableOf(s).Deployments() {
+		path, aliases := string(d.Context.Path), d.Hosts()
+		samples[address{otherHosts, path}] = true
+		samples[address{d.Context.ID().Host, path}] = true
+		for _, alias := range aliases[:min(len(aliases), maxAliases)] {
+			if appid.IsSiteName(alias) {
+				samples[address{alias, path}] = true
+			}
+		}
+	}
+	return samples
 }
 
 // zoneWarnings reports the workers that shared.zones leaves without a zone, and those that name an

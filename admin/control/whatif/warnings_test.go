@@ -110,6 +110,22 @@ func TestRuleThatTakesRequestsFromItsBalancerIsReported(t *testing.T) {
 	}
 }
 
+func TestApplicationThatLosesASecondHostNameIsReported(t *testing.T) {
+	settings := fsm.DefaultSettings()
+	settings.Sites = []fsm.Site{{Hosts: []string{"www.example"}, Path: "/", Balancer: "shop"}} // takes the worker's main name
+	s := statetest.MustApply(t, statetest.Newest(t),
+		fsm.Command{Op: fsm.OpSettings, Settings: &settings},
+		fsm.Command{Op: fsm.OpConfig, Route: "pay-1", Config: &fsm.NodeConfig{Balancer: "pay", Type: "http", Host: "10.0.0.1", Port: 80}},
+		fsm.Command{Op: fsm.OpEnable, Route: "pay-1", Aliases: []string{"www.example", "10.0.0.1"}, Contexts: []fsm.Path{"/pay"}},
+		fsm.Command{Op: fsm.OpStatus, Route: "pay-1", Load: 50})
+	next := settings
+	next.Rules = []fsm.Rule{{Hosts: []string{"staging.example"}, Action: "route", Balancer: "pay"}}
+	got := warningsAfter(s, []fsm.Command{{Op: fsm.OpSettings, Settings: &next}})
+	if len(got) != 1 || !strings.Contains(got[0], "www.example/pay now serves will receive 404") {
+		t.Errorf("got %q", got)
+	}
+}
+
 // warningsAfter returns the warnings about an operator's commands.
 func warningsAfter(before *fsm.State, commands []fsm.Command) (list []string) {
 	c := Change{Kind: Settings, Before: before, Commands: commands}
