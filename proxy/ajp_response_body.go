@@ -100,12 +100,12 @@ func (k *ajpTransport) writeAndSplice(from, to int) error {
 		pipe = k.openPipe(min(k.left, int64(k.stream.Unread())))
 	}
 	if pipe == nil {
-		return k.writeToClient(from, to)
+		return k.x.response.writePacket(k.in, from, to, k.hasLength)
 	}
 	defer pipe.Close()
 	next := k.fillWithPackets(pipe)
 	k.x.client.moreFollows = pipe.Len() > 0
-	if err := k.writeToClient(from, to); err != nil {
+	if err := k.x.response.writePacket(k.in, from, to, k.hasLength); err != nil {
 		return err
 	}
 	k.at, k.n = 0, copy(k.in, next)
@@ -130,34 +130,4 @@ func (k *ajpTransport) fillWithPackets(pipe *wire.Pipe) (next []byte) {
 		}
 		k.stream = ahead
 	}
-}
-
-// directWriteSize is the size above which data is written immediately instead of being buffered.
-const directWriteSize = 8 << 10
-
-// writeToClient sends k.in[from:to] to the client. Small packets that arrived together are coalesced
-// in x.out. Large packets are split or bypass x.out, so that x.out never grows.
-func (k *ajpTransport) writeToClient(from, to int) error {
-	x, piece := k.x, k.in[from:to]
-	if x.response.compression.Active() {
-		return x.response.write(piece, false)
-	}
-	if k.hasLength && len(piece) > directWriteSize {
-		if waits := len(x.out); !x.downstream.multiplexed() && waits <= from {
-			piece = k.in[from-waits : to]
-			copy(piece, x.out)
-			x.out = x.out[:0]
-		} else if err := x.downstream.WriteBody(nil, true); err != nil {
-			return err
-		}
-		return x.downstream.WriteBody(piece, false)
-	}
-	for len(piece) > directWriteSize {
-		x.client.moreFollows = true
-		if err := x.downstream.WriteBody(piece[:directWriteSize], true); err != nil {
-			return err
-		}
-		piece = piece[directWriteSize:]
-	}
-	return x.downstream.WriteBody(piece, len(x.out) > directWriteSize)
 }

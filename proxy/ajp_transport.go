@@ -345,7 +345,7 @@ func (k *ajpTransport) nextEvent() (ajp.Event, []byte, int, error) {
 		if k.x.result.status != 0 { // flush to the client before blocking
 			err := k.x.response.write(nil, true)
 			if err == nil && k.stream.Owes() { // the wait is for the client, so readFromWorker cannot flush
-				err = k.x.response.compression.Flush()
+				err = k.x.response.stopHoldingBack()
 			}
 			if err != nil {
 				return event, nil, 0, clientError{err}

@@ -147,20 +147,13 @@ func (c fileClient) WriteHeaders(f *files.File, status int, lines string, length
 
 // WriteData sends part of a file. A short part shares one write with the headers.
 func (c fileClient) WriteData(b []byte) error {
-	x := c.x
-	if len(b) > bufferSize && !x.response.compression.Active() {
-		x.client.moreFollows = x.downstream.spliceConn() != nil && len(x.out) > 0
-		if err := x.downstream.WriteBody(nil, true); err != nil {
-			return err
-		}
-	}
-	x.result.sent += int64(len(b))
-	return x.response.write(b, false)
+	c.x.result.sent += int64(len(b))
+	return c.x.response.writeLarge(b)
 }
 
 func (c fileClient) CopyData(r io.Reader, n int64) error {
 	x := c.x
-	if f, offset, ok := files.Locate(r); ok && x.downstream.spliceConn() != nil && !x.response.compression.Active() {
+	if f, offset, ok := files.Locate(r); ok && x.response.directConn() != nil {
 		sent, err := c.sendFile(f, offset, n)
 		if err != errors.ErrUnsupported {
 			return err
@@ -188,14 +181,13 @@ func (c fileClient) CopyData(r io.Reader, n int64) error {
 // errors.ErrUnsupported if the rest must be copied.
 func (c fileClient) sendFile(f *os.File, offset, n int64) (sent int64, err error) {
 	x := c.x
-	x.client.moreFollows = n > 0 && len(x.out) > 0
-	err = x.downstream.WriteBody(nil, true)
+	err = x.response.flushOutput(n > 0)
 	for err == nil && sent < n {
 		if x.timing.expired(time.Now()) {
 			return sent, errRequestTimeout
 		}
 		var k int
-		k, err = x.downstream.spliceConn().SendFile(f, offset+sent, int(min(n-sent, maxFilePiece)))
+		k, err = x.response.directConn().SendFile(f, offset+sent, int(min(n-sent, maxFilePiece)))
 		sent += int64(k)
 		x.result.sent += int64(k)
 	}

@@ -242,5 +242,5 @@ func (w *responseWriter) writeGRPCError(r *local.Response, code grpcwire.Code) e
 	x.result.grpcStatus, x.result.hasGRPCStatus = code, true
 	message := strings.ReplaceAll(url.PathEscape(cmp.Or(r.Message, http1.StatusText(r.Status))), "%20", " ")
 	lines := "Content-Type: " + grpcwire.MediaType + "\r\nGrpc-Status: " + code.Number() + "\r\nGrpc-Message: " + strings.TrimSpace(message) + "\r\nX-Request-Id: " + x.req.id + "\r\n"
-	return x.downstream.WriteHeaders(&x.resp, w.build(200, lines), -1, false)
+	return w.writeOwn(w.build(200, lines), "", -1, false)
 }

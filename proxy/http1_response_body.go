@@ -179,7 +179,7 @@ func (t *http1Transport) spliceResponse(n int64) (ok bool, by string, err error)
 	for moved := int64(0); moved < n; {
 		t.setDeadline(time.Now(), since.Add(t.timeout))
 		before := x.p.seconds.Load()
-		k, ok, fromClient, err := t.c.Splice(x.downstream.spliceConn(), n-moved)
+		k, ok, fromClient, err := t.c.Splice(x.response.directConn(), n-moved)
 		x.noteIfStalled(before) // Splice waits for the worker for at most a poll interval
 		if !ok {
 			return moved > 0, "", nil

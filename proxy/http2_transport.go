@@ -238,12 +238,12 @@ func (t *http2Transport) await() error {
 	if err := t.checkInterrupts(now); err != nil {
 		return err
 	}
-	flushAt := x.response.compression.FlushAt()
+	flushAt := x.response.holdsBackUntil()
 	until := parking.Earliest(parking.Earliest(now.Add(minPollInterval), t.since.Add(t.timeout)), parking.Earliest(x.timing.deadline, flushAt))
 	switch {
 	case (!t.quiet || !flushAt.IsZero()) && t.stream.Wait(until):
 		return nil
-	case !flushAt.IsZero() && x.response.compression.Flush() != nil:
+	case !flushAt.IsZero() && x.response.stopHoldingBack() != nil:
 		return errClientGone
 	case !flushAt.IsZero():
 		return nil

@@ -62,14 +62,10 @@ func (w *responseWriter) writeLocal(r *local.Response) {
 			length = -1
 		}
 		none := x.req.method == "HEAD" || length < 0
-		err = x.downstream.WriteHeaders(&x.resp, w.build(r.Status, "Cache-Control: no-store\r\n", headers...), length, none)
-		if err == nil && !none {
-			x.result.sent = int64(len(text))
-			err = x.downstream.WriteBody([]byte(text), false)
-		}
+		err = w.writeOwn(w.build(r.Status, "Cache-Control: no-store\r\n", headers...), text, length, none)
 	}
 	if err == nil {
-		err = x.downstream.end(nil)
+		err = w.end(nil)
 	}
 	if err != nil {
 		x.client.broken = true

@@ -88,8 +88,7 @@ func (w *roundTrip) addStreams(n int32) {
 // client has the response headers, because a retry or an error page needs the rules.
 func (w *roundTrip) dropRouting() {
 	x := w.x
-	hasSentHeaders := x.result.status != 0 && len(x.out) == 0 && !x.response.compression.Active()
-	if hasSentHeaders || w.tunnel != nil {
+	if x.response.hasSentHeaders() || w.tunnel != nil {
 		x.attempt.decision.DropTable()
 		x.matched.Count()
 		x.unlogged = x.hidesSuccess()

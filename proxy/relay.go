@@ -100,12 +100,9 @@ func (w *roundTrip) replaceWorkerError() (complete bool) {
 	}, nil)}
 	head := changes.Head(r, x.upstreamBuf, nil, &v)
 	x.matched.DropContentChanges(r.Status)
-	if x.req.method != "HEAD" {
-		x.result.sent = int64(len(page))
-	}
-	err := x.downstream.WriteHeaders(r, x.response.rewrite(r, head, w.u), int64(len(page)), x.req.method == "HEAD")
+	err := x.response.writeOwn(x.response.rewrite(r, head, w.u), page, int64(len(page)), x.req.method == "HEAD")
 	if err == nil {
-		err = x.downstream.WriteBody([]byte(page), true)
+		err = x.response.flushOutput(false)
 	}
 	if err != nil {
 		return x.response.abort("client", err)

@@ -11,7 +11,7 @@ const (
 
 // canSplice reports whether the response body passes unchanged between two plain TCP connections.
 func (w *roundTrip) canSplice() bool {
-	return w.x.downstream.spliceConn() != nil && w.c.TLS() == nil && !w.x.response.compression.Active()
+	return w.x.response.directConn() != nil && w.c.TLS() == nil
 }
 
 // openPipe returns a pipe for the next n bytes of the response body, or nil if they should be copied.
@@ -20,7 +20,7 @@ func (w *roundTrip) openPipe(n int64) *wire.Pipe {
 	if n < minSplice || w.quiet || !w.canSplice() {
 		return nil
 	}
-	return wire.OpenPipe(w.c.Conn, w.x.downstream.spliceConn())
+	return wire.OpenPipe(w.c.Conn, w.x.response.directConn())
 }
 
 // fillPipe adds up to n body bytes to pipe if they have already arrived, and returns their number.
@@ -35,8 +35,7 @@ func (w *roundTrip) fillPipe(pipe *wire.Pipe, n int64) int {
 func (w *roundTrip) drainPipe(pipe *wire.Pipe) error {
 	x := w.x
 	defer x.noteIfStalled(x.p.seconds.Load())
-	x.client.moreFollows = pipe.Len() > 0 && len(x.out) > 0
-	if err := x.downstream.WriteBody(nil, true); err != nil {
+	if err := x.response.flushOutput(pipe.Len() > 0); err != nil {
 		return err
 	}
 	return pipe.Drain()

@@ -1,0 +1,146 @@
+package proxy
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/compress"
+	"github.com/quorate/quorate/proxy/wire"
+)
+
+// Every response body passes through the methods in this file. Only they know which filter, if any, is between the
+// source of a body and the client.
+
+// writeHeaders, write and end send the response in x.resp from a worker or a file. They call
+// the downstream, and compress the response if a rule enables that.
+func (w *responseWriter) writeHeaders(b []byte, length int64, none bool) error {
+	x := w.x
+	if x.matched.Compresses() && !x.grpc && !x.mayRevealSecretsBySize() {
+		return w.compression.Begin(x.p.compressor, x.downstream, &x.req, compress.Headers{Response: &x.resp, Buffer: b}, length, none)
+	}
+	return x.downstream.WriteHeaders(&x.resp, b, length, none)
+}
+
+// mayRevealSecretsBySize reports whether another site has made a browser request a worker's page with the user's
+// credentials. If the page repeats a part of the URL, its compressed size shows whether that part matches a secret (BREACH).
+func (x *exchange) mayRevealSecretsBySize() bool {
+	if site, _ := x.req.HeaderValue("Sec-Fetch-Site", 0); site != "cross-site" {
+		return false
+	}
+	authorization, _ := x.req.HeaderValue("Authorization", 0)
+	hasCredentials := len(x.facts.Cookies) > 0 || authorization != "" || x.facts.Certificate
+	return hasCredentials && x.attempt.decision.Node != nil
+}
+
+func (w *responseWriter) write(b []byte, more bool) (err error) {
+	before := w.x.p.seconds.Load()
+	if w.compression.Active() {
+		err = w.compression.Write(b, more)
+	} else {
+		err = w.x.downstream.WriteBody(b, more)
+	}
+	w.x.noteIfStalled(before)
+	return err
+}
+
+func (w *responseWriter) end(trailers *http1.Chunked) error {
+	if w.compression.Active() {
+		err := w.compression.Finish(trailers != nil && hasTrailers(trailers))
+		if w.stopCompressing(); err != nil {
+			return err
+		}
+	}
+	return w.x.downstream.end(trailers)
+}
+
+// complete is like end, but aborts the response after an error. It reports whether there was none.
+func (w *responseWriter) complete(trailers *http1.Chunked) bool {
+	err := w.end(trailers)
+	return err == nil || w.abort("client", err)
+}
+
+// stopCompressing ends any compression, and reports whether it was still holding the headers back.
+func (w *responseWriter) stopCompressing() (heldBack bool) {
+	if w.compression.Active() {
+		w.x.result.sent, heldBack = w.compression.Stop()
+	}
+	return heldBack
+}
+
+// writeOwn sends the headers in x.resp, which were parsed from b, and a short body that quorate has generated. No
+// filter applies. The arguments length and none are those of downstream.WriteHeaders.
+func (w *responseWriter) writeOwn(b []byte, body string, length int64, none bool) error {
+	x := w.x
+	if err := x.downstream.WriteHeaders(&x.resp, b, length, none); err != nil || none {
+		return err
+	}
+	x.result.sent = int64(len(body))
+	return x.downstream.WriteBody([]byte(body), false)
+}
+
+// writeLarge is like write for a body with a known length, but does not copy a large part into x.out.
+func (w *responseWriter) writeLarge(b []byte) error {
+	if len(b) > bufferSize && !w.compression.Active() {
+		if err := w.flushOutput(w.directConn() != nil); err != nil {
+			return err
+		}
+	}
+	return w.write(b, false)
+}
+
+// directWriteSize is the size above which writePacket sends data immediately instead of buffering it.
+const directWriteSize = 8 << 10
+
+// writePacket sends in[from:to], and can overwrite the bytes before it. Small packets that arrived together are
+// coalesced in x.out. Large packets are split or bypass x.out, so that x.out never grows.
+func (w *responseWriter) writePacket(in []byte, from, to int, hasLength bool) error {
+	x, piece := w.x, in[from:to]
+	if w.compression.Active() {
+		return w.write(piece, false)
+	}
+	if hasLength && len(piece) > directWriteSize {
+		if waits := len(x.out); !x.downstream.multiplexed() && waits <= from {
+			piece = in[from-waits : to]
+			copy(piece, x.out)
+			x.out = x.out[:0]
+		} else if err := x.downstream.WriteBody(nil, true); err != nil {
+			return err
+		}
+		return x.downstream.WriteBody(piece, false)
+	}
+	for len(piece) > directWriteSize {
+		x.client.moreFollows = true
+		if err := x.downstream.WriteBody(piece[:directWriteSize], true); err != nil {
+			return err
+		}
+		piece = piece[directWriteSize:]
+	}
+	return x.downstream.WriteBody(piece, len(x.out) > directWriteSize)
+}
+
+// directConn returns the connection to which the kernel can move the rest of the body, with splice(2) or sendfile(2).
+// It returns nil if the body must go to write. Call flushOutput before using the connection.
+func (w *responseWriter) directConn() *wire.Conn {
+	if w.compression.Active() {
+		return nil
+	}
+	return w.x.downstream.spliceConn()
+}
+
+// flushOutput sends what waits in x.out. If moreFollows is true, the next write can share its packet.
+func (w *responseWriter) flushOutput(moreFollows bool) error {
+	x := w.x
+	x.client.moreFollows = moreFollows && len(x.out) > 0
+	return x.downstream.WriteBody(nil, true)
+}
+
+// holdsBackUntil returns when the caller must call stopHoldingBack, or the zero time if no filter holds output back.
+func (w *responseWriter) holdsBackUntil() time.Time { return w.compression.FlushAt() }
+
+// stopHoldingBack sends the output that a filter holds back, if there is any.
+func (w *responseWriter) stopHoldingBack() error { return w.compression.Flush() }
+
+// hasSentHeaders reports whether the response has begun, and can no longer be withdrawn.
+func (w *responseWriter) hasSentHeaders() bool {
+	return w.x.result.status != 0 && len(w.x.out) == 0 && !w.compression.Active()
+}
