@@ -27,7 +27,7 @@ type hostProbe struct {
 func (t *Table) probeHost(like *rules.Rule, host, path string) hostProbe {
 	client := t.proberFor(like)
 	client.sample = rules.Sample{Method: client.sample.Method} // a BypassSearch reports the rules with conditions
-	f, _ := client.request(sampleOfSiteHost(host), path) // an invalid path matches no site
+	f, _ := client.request(sampleOfSiteHost(host), path)       // an invalid path matches no site
 	p := hostProbe{site: t.sites.find(f.host, path)}
 	if len(t.rules.List) > 0 {
 		p.matching = t.rules.MatchingRules(f.forRules())
