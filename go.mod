@@ -8,6 +8,7 @@ godebug x509negativeserial=1
 require (
 	charm.land/bubbletea/v2 v2.4.2
 	github.com/KimMachineGun/automemlimit v1.0.2
+	github.com/andybalholm/brotli v1.4.0
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/charmbracelet/x/ansi v0.12.4
@@ -24,6 +25,7 @@ require (
 	github.com/hashicorp/raft v1.8.0
 	github.com/hashicorp/raft-boltdb/v2 v2.3.0
 	github.com/klauspost/compress v1.21.1
+	github.com/maypok86/otter/v2 v2.4.0
 	github.com/mdlayher/arp v0.0.0-20260528070854-93566ba168e9
 	github.com/mdlayher/ndp v1.2.0
 	github.com/mholt/acmez/v3 v3.2.0

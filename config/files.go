@@ -13,7 +13,12 @@ type Compression struct {
 	MinBytes      Size           `key:"min_bytes" also:"min_length|minimum_length" default:"1KiB" max:"64KiB" doc:"Smaller responses are not compressed"`
 	MediaTypes    Auto[[]string] `key:"media_types" also:"types|mime_types" doc:"Media types that are compressed. One * can stand for any text. auto: text/*, JavaScript, JSON, XML (including SVG), YAML, WebAssembly, icons, and TTF and OTF fonts"`
 	GzipLevel     int            `key:"gzip_level" also:"level" default:"5" min:"1" max:"9" doc:"1 is fastest, 9 compresses best"`
-	MaxConcurrent int            `key:"max_concurrent" default:"1024" doc:"Maximum number of responses that are compressed at the same time, at 136 KiB each. Additional responses are sent uncompressed. 0: no limit"`
+	MaxConcurrent int            `key:"max_concurrent" default:"1024" doc:"Maximum number of responses that compress: true compresses as streams at the same time, at 136 KiB each. Additional responses are sent uncompressed. 0: no limit"`
+}
+
+// Cache configures the replica's store of content.
+type Cache struct {
+	Memory Auto[Size] `key:"memory" min:"1MiB" doc:"Beyond this limit, files are read from disk, and bodies are not compressed only once. auto: 128MiB, or a tenth of the memory limit if that is less"`
 }
 
 // Patterns returns the media types that are compressed.

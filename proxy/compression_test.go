@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/zstd"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
@@ -51,6 +52,8 @@ func decompress(t *testing.T, coding, body string) string {
 		r, err = gzip.NewReader(r)
 	case "zstd":
 		r, err = zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
+	case "br":
+		r = brotli.NewReader(r)
 	}
 	var b []byte
 	if err == nil {
@@ -142,7 +145,7 @@ func TestCompressionLeavesUnsuitableResponsesAlone(t *testing.T) {
 		{"range of a short body", "/", gzipOK, "206", text + "Content-Range: bytes 0-9/99\r\n", 10, "", ""},
 		{"range of an image", "/", gzipOK, "206", "Content-Type: image/png\r\nContent-Range: bytes 0-99/200\r\n", 100, "", ""},
 		{"no-transform", "/", gzipOK, "200", text + "Cache-Control: private\r\nCache-Control: max-age=1, No-Transform\r\n", 100, "", ""},
-		{"encoded", "/", gzipOK, "200", text + "Content-Encoding: br\r\n", 100, "br", ""},
+		{"encoded", "/", gzipOK, "200", text + "Content-Encoding: deflate\r\n", 100, "deflate", ""},
 		{"digest", "/", gzipOK, "200", text + "Content-Digest: sha-256=:x:\r\n", 100, "", ""},
 	} {
 		r, body := startCompressing(t, 0), numberedText(x.size)

@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/auth"
-	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -104,7 +103,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 // newInspectedExchange returns an exchange for the connection that facts describes. Its Proxy has
 // the settings c, but neither connections nor counters.
 func (c *Config) newInspectedExchange(t *route.Table, facts *route.Request) *exchange {
-	p := &Proxy{cfg: *c, files: fileServer{Store: files.NewStore(c.Files)}, auth: auth.New(cmp.Or(c.Files, new(allowdir.Policy)), slog.New(slog.DiscardHandler))}
+	p := &Proxy{cfg: *c, auth: auth.New(cmp.Or(c.Files, new(allowdir.Policy)), slog.New(slog.DiscardHandler))}
 	p.cfg.ReadyPolled = nil
 	p.cfg.upstream = &upstreamSettings{Upstream: c.Upstream}
 	if c.running != nil && c.running.Table() != t { // the current rate limits and queues do not apply to a past state

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/worker/outcome"
-	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/internal/local"
+	"github.com/quorate/quorate/proxy/internal/memstore"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -79,11 +79,15 @@ type FileInspection struct {
 	Outcome string
 }
 
+// inspectionMemory is the limit of the store that serves one inspection.
+const inspectionMemory = 1 << 20
+
 // explainFiles looks up the file for a request without sending it.
 func explainFiles(x *exchange, in *Inspection) *local.Response {
 	if !x.matched.ServesFiles() || x.p.cfg.Files == nil {
 		return nil
 	}
+	x.p.files.Store = files.NewStore(x.p.cfg.Files, memstore.New(inspectionMemory))
 	l := findFile(x)
 	if l.File != nil {
 		defer l.File.Close()
@@ -133,16 +137,7 @@ func (c fileClient) WriteHeaders(f *files.File, status int, lines string, length
 		x.client.closing, x.client.lingering = true, true
 	}
 	x.result.status = status
-	none := x.req.method == "HEAD" || status == 304
-	// A 206 or 304 needs the ETag and Vary of the 200, but its own headers may not show whether that
-	// response is compressed.
-	if status != 200 && x.matched.Compresses() {
-		whole := compress.Headers{Response: &x.resp, Buffer: x.response.build(200, f.Headers)}
-		if !x.p.compressor.IsSuitable(&whole, f.Info.Size()) {
-			return x.downstream.WriteHeaders(&x.resp, x.response.build(status, lines), length, none)
-		}
-	}
-	return x.response.writeHeaders(x.response.build(status, lines), length, none)
+	return x.response.writeFileHeaders(f, status, lines, length, x.req.method == "HEAD" || status == 304)
 }
 
 // WriteData sends part of a file. A short part shares one write with the headers.

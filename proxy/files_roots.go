@@ -35,7 +35,7 @@ func (p *Proxy) UnusableRoots() []UnusableRoot {
 	return nil
 }
 
-// watchRoots checks the roots and empties the file cache once a second. It has its own goroutine,
+// watchRoots checks the roots and ages the file cache once a second. It has its own goroutine,
 // because a network file system can block it.
 func (p *Proxy) watchRoots(ctx context.Context) {
 	defer p.files.Expire() // closes its files

@@ -12,7 +12,9 @@ var (
 	descFileResponses      = newDesc("file_responses_total", "Responses of rules that serve static files.", "code")
 	descUnusableRoots      = newDesc("file_roots_unusable", "Roots of rules that are missing or not allowed on this replica, up to 10.")
 	descCompressed         = newDesc("compression_responses_total", "Responses that the replica compressed.", "encoding")
-	descCompressionSkipped = newDesc("compression_skipped_total", "Responses sent uncompressed because traffic.compression.max_concurrent was reached.")
+	descCompressionSkipped = newDesc("compression_skipped_total", "Responses sent uncompressed because of a limit on memory, CPU time or delay, or because their path has many different bodies.")
+	descCompressionReused  = newDesc("compression_reused_total", "Responses whose body had been compressed before.")
+	descCacheMemory        = newDesc("cache_memory_bytes", "Memory that counts against traffic.cache.memory.")
 	descCompressionInput   = newDesc("compression_input_bytes_total", "Body bytes before compression.")
 	descCompressionOutput  = newDesc("compression_output_bytes_total", "Body bytes after compression.")
 )
@@ -23,12 +25,15 @@ func (p *Proxy) collectContentMetrics(ch chan<- prometheus.Metric) {
 		ch <- counts.Metric(countFileClass+class, descFileResponses, prometheus.CounterValue, codes[class])
 	}
 	ch <- prometheus.MustNewConstMetric(descUnusableRoots, prometheus.GaugeValue, float64(len(p.UnusableRoots())))
+	ch <- prometheus.MustNewConstMetric(descCacheMemory, prometheus.GaugeValue, float64(p.store.Used()))
 	send := func(d *prometheus.Desc, n *atomic.Int64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n.Load()), labels...)
 	}
 	c := &p.compressor.Counts
-	send(descCompressed, &c.Responses[compress.Gzip], compress.Gzip.String())
-	send(descCompressed, &c.Responses[compress.Zstd], compress.Zstd.String())
+	for _, coding := range []compress.Coding{compress.Gzip, compress.Zstd, compress.Brotli} {
+		send(descCompressed, &c.Responses[coding], coding.String())
+	}
+	send(descCompressionReused, &c.Reused)
 	send(descCompressionSkipped, &c.Skipped)
 	send(descCompressionInput, &c.Input)
 	send(descCompressionOutput, &c.Output)

@@ -1,20 +1,30 @@
 package proxy
 
 import (
+	"compress/gzip"
 	"fmt"
+	"io"
+	"math/rand/v2"
 	"os"
+	"path"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/andybalholm/brotli"
+	"github.com/klauspost/compress/zstd"
 	"github.com/quorate/quorate/fsm"
 )
 
-// startPrecompressed serves the named files, which all have the same time, with precompressed: true.
+// startPrecompressed serves the named files with precompressed: true. A sibling has the content of its file.
 func startPrecompressed(t *testing.T, names ...string) *fileRig {
-	r := startFiles(t, nil, names...)
+	r := startFiles(t, nil)
 	for _, name := range names {
-		r.touch(name, 0)
+		original := name
+		if siblingCodings[path.Ext(name)] != "" {
+			original = strings.TrimSuffix(name, path.Ext(name))
+		}
+		r.writeEncoded(name, "file "+original)
 	}
 	rule := r.rule("/", "www", "/index.html")
 	rule.Precompressed = true
@@ -22,9 +32,32 @@ func startPrecompressed(t *testing.T, names ...string) *fileRig {
 	return r
 }
 
-// touch sets the time of a file relative to that of the others, which is in the middle of a second.
+var siblingCodings = map[string]string{".gz": "gzip", ".zst": "zstd", ".br": "br"}
+
+// writeEncoded writes a file in the coding that its name stands for, and returns its size.
+func (r *fileRig) writeEncoded(name, content string) int {
+	var encoded strings.Builder
+	var w io.WriteCloser
+	switch siblingCodings[path.Ext(name)] {
+	case "gzip":
+		w = gzip.NewWriter(&encoded)
+	case "zstd":
+		w, _ = zstd.NewWriter(&encoded, zstd.WithEncoderConcurrency(1))
+	case "br":
+		w = brotli.NewWriter(&encoded)
+	default:
+		r.write(name, content)
+		return len(content)
+	}
+	io.WriteString(w, content)
+	w.Close()
+	r.write(name, encoded.String())
+	return encoded.Len()
+}
+
+// touch sets the time of a file relative to the present.
 func (r *fileRig) touch(name string, offset time.Duration) {
-	modified := time.Unix(1_700_000_000, 500_000_000).Add(offset)
+	modified := time.Now().Add(offset)
 	if err := os.Chtimes(r.path(name), modified, modified); err != nil {
 		r.t.Fatal(err)
 	}
@@ -34,9 +67,10 @@ func (r *fileRig) wantSibling(target, accepted, wantName, wantCoding string) {
 	r.t.Helper()
 	for range 3 { // the last one comes from the cache
 		a := r.get(target, "Accept-Encoding: "+accepted)
+		content, _ := os.ReadFile(r.path("www/" + wantName))
 		got := fmt.Sprint(a.StatusCode, " ", a.text, " ", a.Header.Get("Content-Encoding"), " ", a.Header.Values("Vary"))
-		if want := "200 file www/" + wantName + " " + wantCoding + " [Origin Accept-Encoding]"; got != want {
-			r.t.Errorf("%s for %q: got %s, want %s", target, accepted, got, want)
+		if want := "200 " + string(content) + " " + wantCoding + " [Origin Accept-Encoding]"; got != want {
+			r.t.Errorf("%s for %q: got %q, want %q", target, accepted, got, want)
 		}
 	}
 }
@@ -62,14 +96,17 @@ func TestClientGetsTheSiblingThatItPrefers(t *testing.T) {
 	}
 }
 
-func TestOlderSiblingIsNotUsed(t *testing.T) {
-	r := startPrecompressed(t, "www/a.js", "www/a.js.br", "www/a.js.gz")
-	r.touch("www/a.js.br", -500*time.Millisecond) // as brotli copies the time
-	r.wantSibling("/a.js", "br, gzip", "a.js.br", "br")
-	r.touch("www/a.js.br", -100*time.Millisecond)
-	r.wantSibling("/a.js", "br, gzip", "a.js.gz", "gzip")
-	r.touch("www/a.js", time.Second)
-	r.wantSibling("/a.js", "br, gzip", "a.js", "")
+func TestSiblingIsUsedOnlyWhileItHasTheContentOfItsFile(t *testing.T) {
+	r := startPrecompressed(t, "www/a.js", "www/a.js.br", "www/a.js.zst", "www/a.js.gz")
+	r.touch("www/a.js.br", -time.Hour)
+	r.wantSibling("/a.js", "br, zstd, gzip", "a.js.br", "br")
+
+	r.write("www/a.js", "the former version") // a rollback also restores its time
+	r.touch("www/a.js", -24*time.Hour)
+	r.wantSibling("/a.js", "br, zstd, gzip", "a.js", "")
+
+	r.writeEncoded("www/a.js.gz", "the former version")
+	r.wantSibling("/a.js", "br, zstd, gzip", "a.js.gz", "gzip")
 }
 
 func TestSiblingsAreConfinedLikeFiles(t *testing.T) {
@@ -84,19 +121,20 @@ func TestSiblingsAreConfinedLikeFiles(t *testing.T) {
 func TestConditionsAndRangesApplyToTheSibling(t *testing.T) {
 	for _, size := range []int{2000, 100_000} {
 		r := startPrecompressed(t)
-		for name, letter := range map[string]string{"www/a.js": "i", "www/a.js.br": "b", "www/a.js.gz": "g"} {
-			r.write(name, strings.Repeat(letter, size))
-			r.touch(name, 0)
-		}
+		content := make([]byte, size)
+		rand.NewChaCha8([32]byte{}).Read(content)
+		r.write("www/a.js", string(content))
+		brotliSize := r.writeEncoded("www/a.js.br", string(content))
+		gzipSize := r.writeEncoded("www/a.js.gz", string(content))
 		const brotli = "Accept-Encoding: br"
 		tag := r.get("/a.js", brotli).Header.Get("ETag")
 		for _, c := range []struct{ headers, want string }{
 			{brotli + "|If-None-Match: " + tag, "304  0 true"},
-			{"Accept-Encoding: gzip|If-None-Match: " + tag, fmt.Sprint("200 gzip ", size, " false")},
+			{"Accept-Encoding: gzip|If-None-Match: " + tag, fmt.Sprint("200 gzip ", gzipSize, " false")},
 			{"If-None-Match: " + tag, fmt.Sprint("200  ", size, " false")},
 			{brotli + "|Range: bytes=1-3|If-Range: " + tag, "206 br 3 true"},
 			{"Range: bytes=1-3|If-Range: " + tag, fmt.Sprint("200  ", size, " false")},
-			{brotli + "|Range: bytes=1-3,7-9", fmt.Sprint("200 br ", size, " true")},
+			{brotli + "|Range: bytes=1-3,7-9", fmt.Sprint("200 br ", brotliSize, " true")},
 		} {
 			a := r.get("/a.js", strings.Split(c.headers, "|")...)
 			got := fmt.Sprint(a.StatusCode, " ", a.Header.Get("Content-Encoding"), " ", len(a.text), " ", a.Header.Get("ETag") == tag)

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/proxy/internal/auth"
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
+	"github.com/quorate/quorate/proxy/internal/memstore"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/internal/windowbudget"
@@ -55,6 +56,7 @@ type Proxy struct {
 	auth       *auth.Authenticator
 	files      fileServer
 	compressor *compress.Compressor
+	store      *memstore.Store // of compressed bodies and small files
 
 	stats        *stats
 	requests     requestSet
@@ -95,6 +97,7 @@ func New(c Config) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
+	store := memstore.New(cmp.Or(c.CacheMemory, DefaultCacheMemory))
 	p := &Proxy{
 		cfg:     c,
 		log:     c.Log,
@@ -102,8 +105,9 @@ func New(c Config) (*Proxy, error) {
 		clients: clientSet{linger: lingerTimeout, parkAfter: parkAfter, slowResponseTime: slowResponseTime,
 			handshakes: newHandshakePacer(), windows: windowbudget.New(c.WindowBudget, c.StrictWindows)},
 		shutdown:   shutdownState{idleGrace: idleGrace},
-		files:      fileServer{Store: files.NewStore(c.Files)},
-		compressor: compress.New(c.Compression),
+		files:      fileServer{Store: files.NewStore(c.Files, store)},
+		compressor: compress.New(c.Compression, store),
+		store:      store,
 		stats:      newStats(),
 		goroutines: goroutines.New(),
 	}
@@ -177,6 +181,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	if len(p.clients.listeners) > 0 { // a witness needs neither password files nor roots
 		background.Go(func() { p.auth.Run(ctx) })
 		background.Go(func() { p.watchRoots(ctx) })
+		background.Go(func() { p.compressor.Run(ctx) })
 	}
 
 	var err error

@@ -5,31 +5,40 @@ import (
 
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/compress"
+	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
 // Every response body passes through the methods in this file. Only they know which filter, if any, is between the
 // source of a body and the client.
 
-// writeHeaders, write and end send the response in x.resp from a worker or a file. They call
-// the downstream, and compress the response if a rule enables that.
+// writeHeaders, write and end send the response in x.resp from a worker. The arguments are those of
+// downstream.WriteHeaders.
 func (w *responseWriter) writeHeaders(b []byte, length int64, none bool) error {
+	return w.writeHeadersWith(w.x.planForWorker(b, length), b, length, none)
+}
+
+func (w *responseWriter) writeHeadersWith(plan compress.Plan, b []byte, length int64, none bool) error {
 	x := w.x
-	if x.matched.Compresses() && !x.grpc && !x.mayRevealSecretsBySize() {
-		return w.compression.Begin(x.p.compressor, x.downstream, &x.req, compress.Headers{Response: &x.resp, Buffer: b}, length, none)
+	if plan.Streams || plan.Stores() {
+		if w.compression == nil {
+			w.compression = new(compress.Writer)
+		}
+		return w.compression.Begin(x.p.compressor, x.downstream, &x.req, plan, compress.Headers{Response: &x.resp, Buffer: b}, length, none)
 	}
 	return x.downstream.WriteHeaders(&x.resp, b, length, none)
 }
 
-// mayRevealSecretsBySize reports whether another site has made a browser request a worker's page with the user's
-// credentials. If the page repeats a part of the URL, its compressed size shows whether that part matches a secret (BREACH).
-func (x *exchange) mayRevealSecretsBySize() bool {
-	if site, _ := x.req.HeaderValue("Sec-Fetch-Site", 0); site != "cross-site" {
-		return false
+// writeFileHeaders is like writeHeaders for a response with the given header lines for a file.
+func (w *responseWriter) writeFileHeaders(f *files.File, status int, lines string, length int64, none bool) error {
+	// A 206 or 304 needs the ETag and Vary of the 200, but its own headers may not show whether that
+	// response is compressed.
+	if status != 200 {
+		plan := w.x.planForFile(f, w.build(200, f.Headers))
+		return w.writeHeadersWith(plan, w.build(status, lines), length, none)
 	}
-	authorization, _ := x.req.HeaderValue("Authorization", 0)
-	hasCredentials := len(x.facts.Cookies) > 0 || authorization != "" || x.facts.Certificate
-	return hasCredentials && x.attempt.decision.Node != nil
+	b := w.build(status, lines)
+	return w.writeHeadersWith(w.x.planForFile(f, b), b, length, none)
 }
 
 func (w *responseWriter) write(b []byte, more bool) (err error) {
@@ -135,10 +144,20 @@ func (w *responseWriter) flushOutput(moreFollows bool) error {
 }
 
 // holdsBackUntil returns when the caller must call stopHoldingBack, or the zero time if no filter holds output back.
-func (w *responseWriter) holdsBackUntil() time.Time { return w.compression.FlushAt() }
+func (w *responseWriter) holdsBackUntil() time.Time {
+	if !w.compression.Active() {
+		return time.Time{}
+	}
+	return w.compression.FlushAt()
+}
 
 // stopHoldingBack sends the output that a filter holds back, if there is any.
-func (w *responseWriter) stopHoldingBack() error { return w.compression.Flush() }
+func (w *responseWriter) stopHoldingBack() error {
+	if !w.compression.Active() {
+		return nil
+	}
+	return w.compression.Flush()
+}
 
 // hasSentHeaders reports whether the response has begun, and can no longer be withdrawn.
 func (w *responseWriter) hasSentHeaders() bool {

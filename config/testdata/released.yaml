@@ -46,6 +46,7 @@ traffic:                          # your users
   underscores_in_headers: false
   allowed_directories: []
   compression: {min_bytes: 1KiB, media_types: auto, gzip_level: 5, max_concurrent: 1024}
+  cache: {memory: auto}
 
 upstream:                         # how workers are spoken to; auto = what the worker's CONFIG says
   connect_timeout: 3s             # or ping, if that is smaller

@@ -58,7 +58,7 @@ func TestEveryBlockCanBeDecoded(t *testing.T) {
 	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
 	defer decoder.Close()
 	for level := 1; level <= 9; level++ {
-		c := New(Settings{GzipLevel: level})
+		c := New(Settings{GzipLevel: level}, nil)
 		for _, coding := range []Coding{Gzip, Zstd, Gzip} {
 			s := c.NewStream()
 			var input, output, got []byte
@@ -98,7 +98,7 @@ func TestWaitingStreamsStayWithinTheMemoryBound(t *testing.T) {
 	}
 	block := make([]byte, BlockSize)
 	rand.NewChaCha8([32]byte{}).Read(block)
-	c, before := New(Settings{MaxConcurrent: streams}), heap()
+	c, before := New(Settings{MaxConcurrent: streams}, nil), heap()
 	var waiting []*Stream
 	for s := c.NewStream(); s != nil && len(waiting) <= streams; s = c.NewStream() {
 		s.Add(block)

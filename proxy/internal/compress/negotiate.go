@@ -16,7 +16,7 @@ const (
 	Identity Coding = iota
 	Gzip
 	Zstd
-	Brotli    // only for precompressed files
+	Brotli    // only for stored bodies and precompressed files
 	anyCoding // the wildcard of Accept-Encoding
 )
 
@@ -74,6 +74,12 @@ func (a *Accepted) weightOf(c Coding) uint16 {
 	return a.weight[anyCoding]
 }
 
+// takes reports whether the client likes a coding at least as much as none.
+func (a *Accepted) takes(c Coding) bool {
+	weight := a.weightOf(c)
+	return weight > 0 && weight >= a.weightOf(Identity)
+}
+
 // Choose returns the coding with the highest weight. If gzip and zstd are equal, it takes zstd only
 // for a body of one block and a client that names zstd, because a longer body has several frames,
 // and not every zstd decoder continues after the first.
@@ -94,7 +100,7 @@ func (a *Accepted) Choose(oneBlock bool) Coding {
 // equals, the one that usually compresses better comes first.
 func (a *Accepted) Ranked(list []Coding) []Coding {
 	for _, c := range []Coding{Brotli, Zstd, Gzip} {
-		if weight := a.weightOf(c); weight > 0 && weight >= a.weightOf(Identity) {
+		if a.takes(c) {
 			list = append(list, c)
 		}
 	}

@@ -1,8 +1,9 @@
-// Package compress compresses response bodies with gzip or zstd, in bounded memory.
+// Package compress compresses response bodies, in bounded memory and CPU time.
 //
-// An encoder needs about a megabyte, too much to keep for every slow client. A body is therefore
-// compressed in independent blocks. An encoder is borrowed only for one block, and is returned before
-// the result is written to the client.
+// A body that is likely to come again, such as a script, is compressed once and stored; see heldBody. Any other body
+// is compressed as a Stream. An encoder needs about a megabyte, too much to keep for every slow client. A Stream
+// therefore has independent blocks. It borrows an encoder only for one block, and returns it before the result is
+// written to the client.
 package compress
 
 import (
@@ -12,13 +13,16 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/zstd"
+	"golang.org/x/time/rate"
 
 	"github.com/quorate/quorate/internal/pace"
+	"github.com/quorate/quorate/proxy/internal/memstore"
 )
 
 // BlockSize is the number of input bytes that a Stream collects before it has to compress them.
@@ -39,11 +43,21 @@ type Compressor struct {
 	active              atomic.Int64
 	encoding            *pace.Limiter // limits the number of encoders in use
 	streams, gzip, zstd sync.Pool
+
+	store      *memstore.Store
+	newBytes   *rate.Limiter     // limits the bytes that are compressed for the store
+	brotliJobs chan memstore.Key // the paths that have a body which waits for Brotli
 }
 
 // New returns a Compressor. It creates encoders only when they are needed.
-func New(s Settings) *Compressor {
-	c := &Compressor{Settings: s, encoding: pace.NewLimiter(runtime.GOMAXPROCS(0))}
+func New(s Settings, store *memstore.Store) *Compressor {
+	c := &Compressor{
+		Settings:   s,
+		encoding:   pace.NewLimiter(runtime.GOMAXPROCS(0)),
+		store:      store,
+		newBytes:   rate.NewLimiter(newBytesPerSecond, newBytesBurst),
+		brotliJobs: make(chan memstore.Key, maxBrotliJobs),
+	}
 	c.streams.New = func() any { return &Stream{c: c, pending: make([]byte, 0, BlockSize)} }
 	c.gzip.New = func() any { return must(flate.NewWriter(nil, cmp.Or(s.GzipLevel, 5))) }
 	c.zstd.New = func() any {
@@ -136,5 +150,27 @@ func (s *Stream) encodeGzip(last bool) {
 		return
 	}
 	w.Close()
-	s.out.Write(binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(s.out.AvailableBuffer(), s.crc), s.size))
+	writeGzipTrailer(&s.out, s.crc, s.size)
+}
+
+// gzipWhole returns the gzip form of a complete body. Unlike those of a Stream, its blocks can refer to each other.
+func (c *Compressor) gzipWhole(body []byte) []byte {
+	_ = c.encoding.Acquire(context.Background()) // cannot fail with this context
+	defer c.encoding.Release()
+	out := bytes.NewBufferString(gzipHeader)
+	w := c.gzip.Get().(*flate.Writer)
+	defer c.gzip.Put(w)
+	w.Reset(out)
+	for block := range slices.Chunk(body, BlockSize) {
+		w.Write(block)
+		pace.Yield()
+	}
+	w.Close()
+	w.Reset(nil) // the pool must not keep the output
+	writeGzipTrailer(out, crc32.ChecksumIEEE(body), uint32(len(body)))
+	return bytes.Clone(out.Bytes())
+}
+
+func writeGzipTrailer(out *bytes.Buffer, crc, size uint32) {
+	out.Write(binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(out.AvailableBuffer(), crc), size))
 }

@@ -25,8 +25,8 @@ func (gzipRequest) HeaderValue(name string, at int) (string, int) {
 func TestHeldBackOutputIsDueAfterTheDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w Writer
-		c := New(Settings{MediaTypes: []string{"*"}})
-		if err := w.Begin(c, discardingSink{}, gzipRequest{}, parseHeaders(t, "200 | Content-Type: text/html"), -1, false); err != nil {
+		c := New(Settings{MediaTypes: []string{"*"}}, nil)
+		if err := w.Begin(c, discardingSink{}, gzipRequest{}, Plan{Streams: true}, parseHeaders(t, "200 | Content-Type: text/html"), -1, false); err != nil {
 			t.Fatal(err)
 		}
 		write := func(what, data string, more bool, want time.Time) {

@@ -29,7 +29,7 @@ type Lookup struct {
 	Indirect bool   // the file is an index file or the fallback
 	Err      error  // why there is no file
 	Original string // if the request names a precompressed sibling, the path of its file below the root
-	Outdated string // the name of a precompressed sibling that is not used because it is older than the file
+	Outdated string // the name of a precompressed sibling that is not used because its content is not that of the file
 }
 
 // Find finds the requested file, the index file of the requested directory, or the fallback.
@@ -126,7 +126,7 @@ func (l *Lookup) Describe(root string) (detail, outcome string) {
 			detail += ", Content-Encoding " + l.File.Coding
 		}
 		if l.Outdated != "" {
-			detail += "; " + l.Outdated + " is not used, because it is older than its file"
+			detail += "; " + l.Outdated + " is not used, because it does not have the content of its file"
 		}
 		outcome = "file " + l.File.Name
 	case l.Err == nil:

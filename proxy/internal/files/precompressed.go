@@ -3,9 +3,9 @@ package files
 import (
 	"io/fs"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/proxy/internal/compress"
+	"github.com/quorate/quorate/proxy/internal/memstore"
 )
 
 // siblingSuffixes has the suffix that the name of a precompressed sibling adds to that of its file.
@@ -22,11 +22,7 @@ func (s *Store) preferSibling(l *Lookup, root string, accepted compress.Accepted
 		if err != nil {
 			continue
 		}
-		if sibling.Info.Size() == 0 { // no compressor produces that, so it has failed
-			sibling.Close()
-			continue
-		}
-		if isOlder(sibling.Info, l.File.Info) {
+		if !s.hasSameContent(cacheKey{root: root, name: l.Path, sibling: coding}, sibling, l.File) {
 			l.Outdated = sibling.Name
 			sibling.Close()
 			continue
@@ -47,9 +43,28 @@ func originalOf(path string) string {
 	return ""
 }
 
-// isOlder reports whether a sibling was modified before its file. Some compressors copy the file's time
-// without the fraction of its second.
-func isOlder(sibling, file fs.FileInfo) bool {
-	modified := sibling.ModTime()
-	return modified.Before(file.ModTime()) && !modified.Equal(file.ModTime().Truncate(time.Second))
+// A siblingCheck is the value of an item of the kind memstore.Sibling.
+type siblingCheck struct {
+	sibling, file  fs.FileInfo
+	hasSameContent bool
+}
+
+// checkOverhead is the approximate size of a siblingCheck with its descriptions of files.
+const checkOverhead = 512
+
+// hasSameContent reports whether a sibling decodes to the content of its file. Their times prove nothing, because a
+// rollback restores a file with its former time. The result is remembered until either changes.
+func (s *Store) hasSameContent(key cacheKey, sibling, file *File) bool {
+	if item := s.memory.Get(key.inMemory(memstore.Sibling)); item != nil {
+		defer item.Release()
+		if c := item.Value.(*siblingCheck); isUnchanged(c.sibling, sibling.Info) && isUnchanged(c.file, file.Info) {
+			return c.hasSameContent
+		}
+	}
+	isSame, _, _ := s.siblingChecks.Do(sibling.Name+sibling.ETag+file.ETag, func() (any, error) {
+		c := &siblingCheck{sibling.Info, file.Info, compress.DecodesTo(key.sibling, sibling.Reader(), file.Reader())}
+		s.memory.Put(key.inMemory(memstore.Sibling), c, checkOverhead)
+		return c.hasSameContent, nil
+	})
+	return isSame.(bool)
 }

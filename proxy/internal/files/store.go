@@ -13,20 +13,17 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sync/singleflight"
+
 	"github.com/quorate/quorate/internal/allowdir"
 	"github.com/quorate/quorate/proxy/internal/compress"
+	"github.com/quorate/quorate/proxy/internal/memstore"
 )
 
-const (
-	maxSmallFile  = 64 << 10 // larger files are streamed from disk
-	maxCacheBytes = 16 << 20
-	entryOverhead = 1 << 10 // the approximate size of a cache entry without its names and content
-	maxOpenFiles  = 64      // large files that the cache keeps open
-	recentNames   = 4096
-)
+// maxSmallFile is the size above which a file is streamed from disk.
+const maxSmallFile = 64 << 10
 
 var (
 	// ErrRead wraps an error in reading a file that could be opened.
@@ -47,6 +44,7 @@ type File struct {
 
 	open   *descriptor         // nil for a small file
 	buffer *[maxSmallFile]byte // holds Content until Close; nil for a large or a cached file
+	item   *memstore.Item      // holds the Content of a cached file until Close
 }
 
 var buffers = sync.Pool{New: func() any { return new([maxSmallFile]byte) }}
@@ -81,6 +79,8 @@ func (f *File) Close() {
 		f.open.release()
 		f.open = nil
 	}
+	f.item.Release()
+	f.item = nil
 	if f.buffer != nil {
 		buffers.Put(f.buffer)
 		f.buffer, f.Content = nil, nil
@@ -88,89 +88,15 @@ func (f *File) Close() {
 }
 
 // A Store opens files under the roots that a policy allows.
-//
-// Opening a file safely and hashing its content is expensive, so the Store keeps small files in memory,
-// and some large ones open, until the next call of Expire. It uses such an entry only after one stat
-// call has shown that the name still leads to the same, unchanged file. An entry costs an allocation,
-// so only a file that is requested repeatedly gets one.
 type Store struct {
 	policy *allowdir.Policy
-	recent [recentNames]atomic.Uint64 // hashes of the names of files that were read; see isRepeated
-
-	mu        sync.RWMutex
-	cache     map[cacheKey]*File
-	bytes     int
-	openFiles int
+	cache
+	siblingChecks singleflight.Group
 }
 
-// A cacheKey identifies a file. With an empty name, it records that the root is usable.
-type cacheKey struct {
-	generation uint64 // of the policy
-	root, name string
-	sibling    compress.Coding // selects a precompressed sibling of the named file, unless it is Identity
-}
-
-// NewStore returns an empty Store.
-func NewStore(policy *allowdir.Policy) *Store { return &Store{policy: policy} }
-
-// Expire empties the cache. Call it about once a second.
-func (s *Store) Expire() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, f := range s.cache {
-		f.Close()
-	}
-	s.cache = nil
-	s.bytes = 0
-	s.openFiles = 0
-}
-
-// cached returns an entry of the cache, which the caller must close, or nil.
-func (s *Store) cached(key cacheKey) *File {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	f := s.cache[key]
-	if f == nil || f.open == nil {
-		return f
-	}
-	own := *f
-	own.open.retain()
-	return &own
-}
-
-// isRepeated records that a file was read, and reports whether it was also read recently. Other names
-// overwrite the record, on average after recentNames of them.
-func (s *Store) isRepeated(name string) bool {
-	hash := xxhash.Sum64String(name)
-	return s.recent[hash%recentNames].Swap(hash) == hash
-}
-
-// remember caches a copy of f, if there is room. On Windows, an open file could not be replaced.
-func (s *Store) remember(key cacheKey, f *File) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	size := entryOverhead + len(f.Name) + len(key.name) + len(f.Content)
-	if s.bytes+size > maxCacheBytes {
-		return
-	}
-	if f.open != nil {
-		if s.openFiles == maxOpenFiles || runtime.GOOS == "windows" {
-			return
-		}
-		s.openFiles++
-		f.open.retain()
-	}
-	if replaced := s.cache[key]; replaced != nil {
-		replaced.Close()
-	}
-	if s.cache == nil {
-		s.cache = map[cacheKey]*File{}
-	}
-	key.name = strings.Clone(key.name) // the name can point into a request buffer
-	kept := *f
-	kept.buffer, kept.Content = nil, bytes.Clone(f.Content)
-	s.cache[key] = &kept
-	s.bytes += size
+// NewStore returns a Store that keeps the small files in demand in the given memory.
+func NewStore(policy *allowdir.Policy, memory *memstore.Store) *Store {
+	return &Store{policy: policy, cache: cache{memory: memory}}
 }
 
 // Open opens the file for a decoded request path, which starts with a slash. The caller must close it.
@@ -191,11 +117,11 @@ func (s *Store) open(root, path string, sibling compress.Coding, isOftenMissing 
 		}
 		f.Close()
 	}
-	if rootKey := (cacheKey{generation: key.generation, root: root}); s.cached(rootKey) == nil {
+	if !s.isUsableRoot(key) {
 		if err := s.policy.CheckRoot(root); err != nil {
 			return nil, err
 		}
-		s.remember(rootKey, new(File))
+		s.rememberRoot(key)
 	}
 	path += siblingSuffixes[sibling]
 	name := strings.TrimRight(root, `/\`) + path
@@ -262,10 +188,6 @@ func (f *File) setHeaders(version uint64, suffix string) {
 	}
 	f.Headers = string(append(lines, "\r\n"...))
 	f.ETag = f.Headers[tagStart:tagEnd]
-}
-
-func isUnchanged(a, b fs.FileInfo) bool {
-	return a.Size() == b.Size() && a.Mode() == b.Mode() && a.ModTime().Equal(b.ModTime()) && os.SameFile(a, b)
 }
 
 // isDotPath reports whether a segment of path starts with a dot, other than .well-known (RFC 8615).

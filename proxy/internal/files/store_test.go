@@ -10,6 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/internal/allowdir"
+	"github.com/quorate/quorate/proxy/internal/memstore"
 )
 
 var modified = time.Date(2026, time.March, 4, 5, 6, 7, 0, time.UTC)
@@ -30,7 +31,7 @@ func newSite(t *testing.T, names ...string) site {
 			t.Fatal(err)
 		}
 	}
-	return site{NewStore(policy), t, root}
+	return site{NewStore(policy, memstore.New(1<<20)), t, root}
 }
 
 func (s site) open(name string) *File {
@@ -43,7 +44,11 @@ func (s site) open(name string) *File {
 }
 
 func (s site) isCached(name string) bool {
-	return s.cached(cacheKey{generation: s.policy.Generation(), root: s.root, name: "/" + name}) != nil
+	f := s.cached(cacheKey{generation: s.policy.Generation(), root: s.root, name: "/" + name})
+	if f != nil {
+		f.Close()
+	}
+	return f != nil
 }
 
 func TestOnlyARepeatedFileIsCached(t *testing.T) {

@@ -1,6 +1,7 @@
 package localconfig
 
 import (
+	"cmp"
 	"log/slog"
 	"net"
 	"slices"
@@ -89,6 +90,15 @@ func PathOptions(c *config.Config) route.PathOptions {
 		ResolveDots:  p.DotSegments == "decode",
 		MergeSlashes: p.MergeSlashes,
 	}
+}
+
+// CacheMemory returns traffic.cache.memory under a memory limit, which is 0 if there is none.
+func CacheMemory(c config.Cache, memoryLimit int64) int64 {
+	const shareOfMemory = 10
+	if c.Memory.Given {
+		return int64(c.Memory.Value)
+	}
+	return min(proxy.DefaultCacheMemory, cmp.Or(memoryLimit/shareOfMemory, proxy.DefaultCacheMemory))
 }
 
 // ProxyCompression converts traffic.compression.

@@ -55,6 +55,7 @@ func (s *Server) openTraffic() error {
 		DefaultWait:       proxy.DefaultWaitWorker,
 		Files:             new(allowdir.Policy),
 		Compression:       localconfig.ProxyCompression(t.Compression),
+		CacheMemory:       localconfig.CacheMemory(t.Cache, hostenv.MemoryLimit()),
 		Alive:             s.supervisor.Alive(),
 		AccessLog:         s.access,
 		Tracer:            s.tracer,

@@ -36,7 +36,8 @@ func TestSwitchesHaveADefaultAndFollowTheirRule(t *testing.T) {
 		{new(false), [4]bool{false, false, false, true}},
 	} {
 		m, _ := matchRules(t, "/", fsm.Rule{Action: "route", Compress: c.value, Trace: c.value, RewriteResponse: c.value, RedirectToHTTPS: c.value})
-		if got := [4]bool{m.Compresses(), m.Traces(), m.RewritesResponse(), m.SaysHTTPS()}; got != c.want {
+		compresses, _ := m.Compression()
+		if got := [4]bool{compresses, m.Traces(), m.RewritesResponse(), m.SaysHTTPS()}; got != c.want {
 			t.Errorf("got %v, want %v", got, c.want)
 		}
 	}

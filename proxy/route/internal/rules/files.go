@@ -50,10 +50,10 @@ func (m *Matched) ServesFiles() bool {
 // Files returns the settings of the action. ServesFiles must be true.
 func (m *Matched) Files() Files { return m.ruleForKey[keyAction].files() }
 
-// Compresses reports whether a rule enables compression of the response.
-func (m *Matched) Compresses() bool {
+// Compression returns the value of the key compress, and whether a rule has set it.
+func (m *Matched) Compression() (isEnabled, isSet bool) {
 	r := m.ruleForKey[keyCompress]
-	return r != nil && *r.Compress
+	return r != nil && *r.Compress, r != nil
 }
 
 // PublicPath returns the path with which a client would request the file at a decoded path below

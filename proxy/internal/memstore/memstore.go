@@ -1,0 +1,120 @@
+// Package memstore keeps the content that a replica can send again, within one limit on memory.
+//
+// The limit covers the stored items, the evicted items that clients still read, and the memory that is reserved for
+// content on its way into the store.
+package memstore
+
+import (
+	"strings"
+	"sync/atomic"
+
+	"github.com/maypok86/otter/v2"
+)
+
+// A Kind is a kind of item. It determines the type of the value.
+type Kind uint8
+
+// The kinds.
+const (
+	Bodies  Kind = iota + 1 // the recent bodies of a path, with their compressed forms
+	File                    // a small static file
+	Sibling                 // whether a precompressed sibling has the content of its file
+)
+
+// A Key identifies an item. Its strings can point into a request buffer.
+type Key struct {
+	Kind     Kind
+	Variant  uint8  // separates the items of one name
+	Owner    string // the host of an application, or the root of a file
+	Balancer string // empty for a file
+	Path     string
+}
+
+// Clone returns a key that can outlive its request.
+func (k Key) Clone() Key {
+	k.Path = strings.Clone(k.Path)
+	return k
+}
+
+// itemOverhead is the approximate size of an item without its key's path and its value's content.
+const itemOverhead = 512
+
+// An Item is a stored value. The value must not change, except through synchronization of its own.
+type Item struct {
+	Value any
+
+	store *Store
+	size  int64
+	users atomic.Int32 // includes the Store until it evicts the item
+}
+
+// Release ends a use that Get has begun. It does nothing for nil.
+func (i *Item) Release() {
+	if i != nil && i.users.Add(-1) == 0 {
+		i.store.Free(i.size)
+	}
+}
+
+// retain adds a user, unless the last user has released the item.
+func (i *Item) retain() bool {
+	for users := i.users.Load(); users > 0; users = i.users.Load() {
+		if i.users.CompareAndSwap(users, users+1) {
+			return true
+		}
+	}
+	return false
+}
+
+// A Store is safe for concurrent use. It prefers the items that are in demand to those that were used once.
+type Store struct {
+	items *otter.Cache[Key, *Item]
+	limit int64
+	used  atomic.Int64
+}
+
+// New returns an empty Store with a positive limit in bytes.
+func New(limit int64) *Store {
+	return &Store{limit: limit, items: otter.Must(&otter.Options[Key, *Item]{
+		MaximumWeight: uint64(limit - limit/3), // a full store must leave room for the items that replace others
+		Weigher:       func(_ Key, i *Item) uint32 { return uint32(i.size) },
+		OnDeletion:    func(e otter.DeletionEvent[Key, *Item]) { e.Value.Release() },
+		Executor:      func(maintain func()) { maintain() }, // so that an eviction frees its memory at once
+	})}
+}
+
+// Get returns an item, which the caller must release, or nil.
+func (s *Store) Get(key Key) *Item {
+	if i, found := s.items.GetIfPresent(key); found && i.retain() {
+		return i
+	}
+	return nil
+}
+
+// Put stores a value whose content has the given size, in place of any other value. If the limit does not allow that,
+// it does nothing.
+func (s *Store) Put(key Key, value any, size int) {
+	i := &Item{Value: value, store: s, size: int64(itemOverhead + len(key.Path) + size)}
+	if s.Reserve(i.size) {
+		i.users.Store(1)
+		s.items.Set(key.Clone(), i)
+	}
+}
+
+// Reserve counts n bytes against the limit until Free, and reports whether they fit. It evicts nothing.
+func (s *Store) Reserve(n int64) bool {
+	for used := s.used.Load(); used+n <= s.limit; used = s.used.Load() {
+		if s.used.CompareAndSwap(used, used+n) {
+			return true
+		}
+	}
+	return false
+}
+
+// Free undoes Reserve.
+func (s *Store) Free(n int64) { s.used.Add(-n) }
+
+// Used returns the bytes that count against the limit.
+func (s *Store) Used() int64 { return s.used.Load() }
+
+// Limit returns the argument of New.
+func (s *Store) Limit() int64 { return s.limit }

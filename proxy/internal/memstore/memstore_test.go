@@ -1,0 +1,85 @@
+package memstore
+
+import (
+	"strconv"
+	"sync"
+	"testing"
+)
+
+const testLimit = 1 << 20
+
+func keyOf(n int) Key { return Key{Kind: File, Path: strconv.Itoa(n)} }
+
+func TestReplacedItemCountsUntilItsLastUserIsDone(t *testing.T) {
+	s := New(testLimit)
+	s.Put(keyOf(1), "old", 100_000)
+	one := s.Used()
+	old := s.Get(keyOf(1))
+	s.Put(keyOf(1), "new", 100_000)
+	if s.Used() != 2*one || old.Value != "old" {
+		t.Errorf("%d bytes with the value %v, want %d", s.Used(), old.Value, 2*one)
+	}
+	old.Release()
+	if s.Used() != one {
+		t.Errorf("%d bytes after the release, want %d", s.Used(), one)
+	}
+}
+
+func TestReservedMemoryKeepsItemsOut(t *testing.T) {
+	s := New(testLimit)
+	if !s.Reserve(testLimit) || s.Reserve(1) {
+		t.Fatal("the limit is not exact")
+	}
+	s.Put(keyOf(1), "value", 0)
+	if s.Get(keyOf(1)) != nil {
+		t.Error("an item has exceeded the limit")
+	}
+	s.Free(testLimit)
+	s.Put(keyOf(1), "value", 0)
+	if s.Get(keyOf(1)) == nil {
+		t.Error("the freed memory is not used")
+	}
+}
+
+func TestItemInDemandOutlastsAScan(t *testing.T) {
+	s := New(testLimit)
+	misses := 0
+	for n := range 20_000 {
+		s.Put(keyOf(n), "scanned", 10_000)
+		if n%100 != 0 { // more than fit into the store
+			continue
+		}
+		item := s.Get(keyOf(-1))
+		if item == nil {
+			misses++
+			s.Put(keyOf(-1), "in demand", 10_000)
+		}
+		item.Release()
+	}
+	if misses > 50 {
+		t.Errorf("%d of 200 requests for the item have missed", misses)
+	}
+}
+
+func TestNoMemoryIsLostUnderConcurrentUse(t *testing.T) {
+	s := New(testLimit)
+	var users sync.WaitGroup
+	for user := range 4 {
+		users.Go(func() {
+			for n := range 5000 {
+				item := s.Get(keyOf(n * user % 200))
+				s.Put(keyOf(n%200), n, 20_000)
+				if s.Used() > testLimit {
+					t.Errorf("%d bytes are used", s.Used())
+				}
+				item.Release()
+			}
+		})
+	}
+	users.Wait()
+	s.items.InvalidateAll()
+	s.items.CleanUp()
+	if s.Used() != 0 {
+		t.Errorf("an empty store uses %d bytes", s.Used())
+	}
+}
