@@ -134,7 +134,8 @@ func (p prober) request(host, path string) (f Request, ok bool) {
 	f = Request{Method: p.sample.Method, Cookies: p.sample.Cookies, Headers: p.sample.Headers, Client: p.client,
 		HTTPS: p.https, Port: p.port, PublicHost: host, host: host}
 	target := url.URL{Path: path, RawQuery: p.sample.Query}
+	target.RawPath = strings.ReplaceAll(target.EscapedPath(), ";", "%3B") // otherwise it would start a path parameter
 	var why Reason
-	f.Path, why = ParsePath(target.RequestURI(), PathOptions{})
+	f.Path, why = ParsePath(target.RequestURI(), PathOptions{KeepBackslash: true}) // a rule can allow it
 	return f, why == None
 }

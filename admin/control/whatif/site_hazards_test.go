@@ -238,3 +238,15 @@ func TestUnrelatedVirtualHostChangesNoHazard(t *testing.T) {
 		}
 	}
 }
+
+func TestNewHostIsCheckedForPathsThatClientsMustEncode(t *testing.T) {
+	office := []string{"10.0.0.0/8"}
+	cases := map[string]hazardCase{}
+	for name, rules := range map[string][]fsm.Rule{
+		"a semicolon": {on("a.example", fsm.Rule{PathPrefix: "/a;v", AllowClients: office})},
+		"a backslash": {{EncodedBackslash: "keep"}, on("a.example", fsm.Rule{PathRegex: `^/a\\b`, AllowClients: office})},
+	} {
+		cases[name] = hazardCase{before: "shop a.example /", after: "shop a.example,b.example /", rulesBefore: rules, rulesAfter: rules, want: "not under its new host b.example"}
+	}
+	runHazardCases(t, cases)
+}
