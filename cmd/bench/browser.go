@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -20,17 +21,17 @@ type resource struct {
 	count     int    // requests in each cycle
 	dest      string // Sec-Fetch-Dest
 	mediaType string // "" for a 304 response
-	size      int
+	content   []byte
 }
 
 // browserResources make a cycle of 20 requests, with 18 KB per response on average.
 var browserResources = []resource{
-	{"/orders/list?page=2&sort=date", 2, "document", "text/html;charset=UTF-8", 30 << 10},
-	{"/api/cart/items", 5, "empty", "application/json", 2 << 10},
-	{"/api/notifications?since=1767225600000", 3, "empty", "application/json", 300},
-	{"/assets/css/site-5f3a9c1e.css", 6, "style", "", 0},
-	{"/assets/images/products/48213-medium.webp", 3, "image", "image/webp", 30 << 10},
-	{"/assets/js/vendor-8d41b7e2.js", 1, "script", "text/javascript", 200 << 10},
+	{"/orders/list?page=2&sort=date", 2, "document", "text/html;charset=UTF-8", sharedPattern(30 << 10)},
+	{"/api/cart/items", 5, "empty", "application/json", sharedPattern(2 << 10)},
+	{"/api/notifications?since=1767225600000", 3, "empty", "application/json", sharedPattern(300)},
+	{"/assets/css/site-5f3a9c1e.css", 6, "style", "", sharedPattern(0)},
+	{"/assets/images/products/48213-medium.webp", 3, "image", "image/webp", sharedPattern(30 << 10)},
+	{"/assets/js/vendor-8d41b7e2.js", 1, "script", "text/javascript", sharedPattern(200 << 10)},
 }
 
 const (
@@ -43,18 +44,19 @@ func browserRequests(j *Job, i int) (cycle []h2Request) {
 	for turn := range 6 {
 		for _, r := range browserResources {
 			if turn < r.count {
-				cycle = append(cycle, r.request(j.hostFor(i), j.cookieFor(i)))
+				cycle = append(cycle, r.request(j, i, pathBrowser))
 			}
 		}
 	}
 	return slices.Concat(cycle[i%len(cycle):], cycle[:i%len(cycle)])
 }
 
-// request returns the request that Chrome sends for r, with 1 KB of cookies. Like Chrome, it sends each cookie
+// request returns the request that Chrome sends for r below a prefix, with 1 KB of cookies. Like Chrome, it sends each cookie
 // as a field, and keeps the path out of the dynamic table.
-func (r resource) request(host, session string) h2Request {
-	q := h2Request{status: "200", want: sharedPattern(r.size), fields: []hpack.HeaderField{{Name: ":method", Value: "GET"},
-		{Name: ":authority", Value: host}, {Name: ":scheme", Value: "https"}, {Name: ":path", Value: pathBrowser + r.path, Sensitive: true}}}
+func (r resource) request(j *Job, client int, prefix string) h2Request {
+	host, session := j.hostFor(client), j.cookieFor(client)
+	q := h2Request{status: "200", want: r.content, fields: []hpack.HeaderField{{Name: ":method", Value: "GET"},
+		{Name: ":authority", Value: host}, {Name: ":scheme", Value: "https"}, {Name: ":path", Value: prefix + r.path, Sensitive: true}}}
 	add := func(name, value string) { q.fields = append(q.fields, hpack.HeaderField{Name: name, Value: value}) }
 	accept, mode := "*/*", "no-cors"
 	switch r.dest {
@@ -72,7 +74,7 @@ func (r resource) request(host, session string) h2Request {
 	add("sec-fetch-mode", mode)
 	add("sec-fetch-dest", r.dest)
 	add("referer", "https://"+host+"/shop/orders/list?page=1")
-	add("accept-encoding", "gzip, deflate, br, zstd")
+	add("accept-encoding", cmp.Or(j.Codings, "gzip, deflate, br, zstd"))
 	add("accept-language", "en-US,en;q=0.9,de;q=0.8")
 	for n, size := range []int{26, 60, 36, 420, 36, 150, 180} {
 		add("cookie", fmt.Sprintf("cookie%d=%s", n, sharedPattern(size)))
@@ -93,13 +95,13 @@ func (r resource) request(host, session string) h2Request {
 func (r resource) response(worker string) []byte {
 	status, lines := "200", []string{"X-Worker: " + worker, "Vary: Origin", "Vary: Access-Control-Request-Method",
 		"Vary: Access-Control-Request-Headers", "X-Content-Type-Options: nosniff", "X-XSS-Protection: 0"}
-	body := pattern(r.size)
+	body := r.content
 	if strings.HasPrefix(r.path, "/assets/") {
 		lines = append(lines, "Cache-Control: max-age=600", "ETag: "+resourceTag, "Last-Modified: "+resourceDate)
 		if r.mediaType == "" {
 			status = "304"
 		} else {
-			lines = append(lines, "Accept-Ranges: bytes", "Content-Type: "+r.mediaType, "Content-Length: "+strconv.Itoa(r.size))
+			lines = append(lines, "Accept-Ranges: bytes", "Content-Type: "+r.mediaType, "Content-Length: "+strconv.Itoa(len(r.content)))
 		}
 	} else {
 		lines = append(lines, "Cache-Control: no-cache, no-store, max-age=0, must-revalidate", "Pragma: no-cache", "Expires: 0",

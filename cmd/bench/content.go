@@ -12,7 +12,12 @@ import (
 	"net/http/httputil"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
+
+	"github.com/andybalholm/brotli"
+	"github.com/klauspost/compress/zstd"
 )
 
 // The content of the scenarios for static files and compression.
@@ -24,6 +29,18 @@ const (
 	bodyStatic = 10 * 1024
 	bodyPage   = 50 * 1024
 )
+
+// distinctPages are the bodies of pathPage, whose query is an index. They are too many to be compressed only once.
+var distinctPages = sync.OnceValue(func() (pages [][]byte) {
+	const count, shift = 64, 211
+	text := htmlPage(bodyPage + count*shift)
+	for i := range count {
+		pages = append(pages, text[i*shift:][:bodyPage])
+	}
+	return pages
+})
+
+func pageTarget(index int) string { return pathPage + "?" + strconv.Itoa(index) }
 
 // htmlPage returns n bytes of a product list, which compresses about as well as a real page.
 func htmlPage(n int) []byte {
@@ -67,9 +84,9 @@ func writePrecompressedFile(dir string) error {
 
 // A gzipChecker verifies the compressed bodies of one connection.
 type gzipChecker struct {
-	length   int // the Content-Length, or -1 for a chunked body
-	body     []byte
-	verified []byte // the last correct body; an equal one is not decompressed again
+	length int // the Content-Length, or -1 for a chunked body
+	body   []byte
+	size   int // of the last complete body
 }
 
 // feed consumes body data and reports whether the body is complete.
@@ -86,16 +103,50 @@ func (g *gzipChecker) feed(b, want []byte) (done bool, err error) {
 	} else if len(body) < g.length {
 		return false, nil
 	}
-	if g.verified != nil && bytes.Equal(body, g.verified) {
-		return true, nil
+	g.size = len(body)
+	err = verifyEncoded("gzip", body, want)
+	return err == nil, err
+}
+
+// verifiedBodies holds the last correct encoded body for each encodedContent. An equal body is not decoded again.
+var verifiedBodies sync.Map
+
+// An encodedContent identifies a content by its address, so the content must never change.
+type encodedContent struct {
+	coding string
+	start  *byte
+	size   int
+}
+
+// verifyEncoded returns an error unless a body decodes to the wanted content, which is not empty.
+func verifyEncoded(coding string, body, want []byte) error {
+	key := encodedContent{coding, &want[0], len(want)}
+	if verified, found := verifiedBodies.Load(key); found && bytes.Equal(body, verified.([]byte)) {
+		return nil
+	}
+	if got, err := decode(coding, body); err != nil || !bytes.Equal(got, want) {
+		return fmt.Errorf("wrong body after decompression with %s (%v): %q", coding, err, truncate(got))
+	}
+	verifiedBodies.Store(key, bytes.Clone(body))
+	return nil
+}
+
+var zstdDecoder = sync.OnceValues(func() (*zstd.Decoder, error) { return zstd.NewReader(nil) })
+
+func decode(coding string, body []byte) ([]byte, error) {
+	switch coding {
+	case "br":
+		return io.ReadAll(brotli.NewReader(bytes.NewReader(body)))
+	case "zstd":
+		decoder, err := zstdDecoder()
+		if err != nil {
+			return nil, err
+		}
+		return decoder.DecodeAll(body, nil)
 	}
 	r, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {
-		return false, fmt.Errorf("the body is not compressed: %w", err)
+		return nil, err
 	}
-	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, want) {
-		return false, fmt.Errorf("wrong body after decompression (%v): %q", err, truncate(got))
-	}
-	g.verified = bytes.Clone(body)
-	return true, nil
+	return io.ReadAll(r)
 }

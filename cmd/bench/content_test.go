@@ -3,23 +3,14 @@
 package main
 
 import (
-	"bytes"
-	"compress/gzip"
 	"fmt"
 	"testing"
 )
 
 func TestCheckerVerifiesCompressedBodies(t *testing.T) {
 	page := wantBody(pathPage)
-	zip := func(b []byte) []byte {
-		var out bytes.Buffer
-		w := gzip.NewWriter(&out)
-		w.Write(b)
-		w.Close()
-		return out.Bytes()
-	}
 	a := &responseChecker{gzip: new(gzipChecker)}
-	for i, body := range [][]byte{zip(page), zip(page[1:]), page} {
+	for i, body := range [][]byte{gzipped(page), gzipped(page[1:]), page} {
 		for _, format := range []string{"Content-Length: %d\r\n\r\n%s", "Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n"} {
 			response := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\n"+format, len(body), body)
 			a.reset(page)

@@ -112,6 +112,7 @@ func (b *bench) measureCost(ctx context.Context, program *peer, sc *scenario) (_
 	for i := 0; i < len(replicas) && err == nil; i++ {
 		j := b.jobFor(sc, replicas[i])
 		j.Limit, j.Measure, j.DrainTimeout = costWarmUp+i*costRequests, costTimeout, time.Minute
+		j.Codings = "gzip" // the Brotli job of a script would end in only one of the replicas
 		// With all clients, a slow run would add the cost of replacing idle goroutines, and of
 		// releasing memory after a burst of parked requests.
 		j.Clients = max(1, j.Clients/4)

@@ -147,7 +147,7 @@ func (l *epollLoad) run() (r Result, err error) {
 	}
 	r.Total = l.responses
 	if g := l.clients[0].response.gzip; g != nil {
-		r.Compressed = len(g.verified)
+		r.Compressed = g.size
 	}
 	r.Latency = quantiles(l.latencies)
 	if r.Requests == 0 {
@@ -229,6 +229,10 @@ func (l *epollLoad) sendRequest(c *client, due time.Time) error {
 		var path string
 		path, want = l.nextFile()
 		c.request = l.requestFor(c.number, l.hostFor(c.number), path)
+	case l.Path == pathPage:
+		index := rand.IntN(len(distinctPages()))
+		want = distinctPages()[index]
+		c.request = l.requestFor(c.number, l.hostFor(c.number), pageTarget(index))
 	case l.Sites > 0:
 		c.request = l.requestFor(c.number, fmt.Sprintf("site%d.%s", rand.IntN(l.Sites), siteDomain), l.Path)
 	}

@@ -49,6 +49,8 @@ type h2Request struct {
 	fields []hpack.HeaderField
 	status string
 	want   []byte
+
+	needsCoding bool // the body must be compressed
 }
 
 // h2Stream is a slot that carries one request at a time.
@@ -61,6 +63,9 @@ type h2Stream struct {
 	window int
 	begun  bool // the response headers have arrived
 	got    int  // response body bytes received
+
+	coding  string // the Content-Encoding of the response, or ""
+	encoded []byte // the body, if it has a coding
 }
 
 // newH2Client returns the client for the job's ith connection, with the given number of stream
@@ -98,10 +103,10 @@ func h2Sequence(j *Job, slot int) func() *h2Request {
 	if j.Path == pathFiles {
 		return func() *h2Request {
 			path, content := j.nextFile()
-			return &h2Request{h2Fields(j, slot, path), "200", content}
+			return &h2Request{fields: h2Fields(j, slot, path), status: "200", want: content}
 		}
 	}
-	cycle := []h2Request{{h2Fields(j, slot, j.Path), "200", wantBody(j.Path)}}
+	cycle := []h2Request{{fields: h2Fields(j, slot, j.Path), status: "200", want: wantBody(j.Path)}}
 	if j.Path == pathBrowser {
 		cycle = browserRequests(j, slot)
 	}
@@ -190,7 +195,7 @@ func (c *h2Client) flush() error {
 
 // sendRequest sends the next request in slot s.
 func (c *h2Client) sendRequest(s *h2Stream) {
-	*s = h2Stream{h2Request: s.next(), next: s.next, id: c.nextID, rest: c.body, window: c.initialWindow}
+	*s = h2Stream{h2Request: s.next(), next: s.next, id: c.nextID, rest: c.body, window: c.initialWindow, encoded: s.encoded[:0]}
 	c.nextID += 2
 	c.headerBlock.Reset()
 	for _, f := range s.fields {
@@ -238,6 +243,10 @@ func (c *h2Client) handleFrame(f http2.Frame) (*h2Stream, error) {
 			c.framer.WriteWindowUpdate(0, uint32(c.read))
 			c.read = 0
 		}
+		if s.coding != "" {
+			s.encoded = append(s.encoded, data...)
+			return c.completedStream(s, f.StreamEnded(), nil)
+		}
 		if len(data) > len(s.want)-s.got || !bytes.Equal(data, s.want[s.got:s.got+len(data)]) {
 			return nil, fmt.Errorf("wrong body at byte %d: %q", s.got, truncate(data))
 		}
@@ -275,14 +284,25 @@ func (c *h2Client) streamByID(id uint32) *h2Stream {
 	return &c.streams[i]
 }
 
-func (r *h2Request) checkHeaders(f *http2.MetaHeadersFrame) error {
-	if status := f.PseudoValue("status"); status != r.status {
+func (s *h2Stream) checkHeaders(f *http2.MetaHeadersFrame) error {
+	if status := f.PseudoValue("status"); status != s.status {
 		return fmt.Errorf("unexpected response %s %v", status, f.RegularFields())
 	}
+	length := ""
 	for _, field := range f.RegularFields() {
-		if field.Name == "content-length" && field.Value != strconv.Itoa(len(r.want)) {
-			return fmt.Errorf("Content-Length is %s, want %d", field.Value, len(r.want))
+		switch field.Name {
+		case "content-length":
+			length = field.Value
+		case "content-encoding":
+			s.coding = field.Value
 		}
+	}
+	switch {
+	case s.coding != "":
+	case s.needsCoding:
+		return fmt.Errorf("the body is not compressed: %v", f.RegularFields())
+	case length != "" && length != strconv.Itoa(len(s.want)):
+		return fmt.Errorf("Content-Length is %s, want %d", length, len(s.want))
 	}
 	return nil
 }
@@ -292,6 +312,10 @@ func (c *h2Client) completedStream(s *h2Stream, ended bool, err error) (*h2Strea
 	switch {
 	case err != nil || !ended:
 		return nil, err
+	case s.coding != "":
+		if err := verifyEncoded(s.coding, s.encoded, s.want); err != nil {
+			return nil, err
+		}
 	case s.got < len(s.want):
 		return nil, fmt.Errorf("response body has %d bytes, want %d", s.got, len(s.want))
 	case len(s.rest) > 0:

@@ -30,7 +30,8 @@ type Job struct {
 	Method  string
 	Path    string
 	Body    int      // size of the request body in bytes
-	Gzip    bool     // request and require gzip; only for the kind "http"
+	Gzip    bool     // request and require gzip; for pathVisit, require any coding of scripts and style sheets
+	Codings string   // replaces the Accept-Encoding of a browser
 	Hosts   []string // Host headers, assigned to connections in turn; default localhost
 	Sites   int      // if positive, each request has a random one of this many host names, and Result.Opened is set
 	First   int      // for pathFiles, the number of the first request, so that a round continues the previous one
@@ -97,7 +98,7 @@ func wantBody(path string) []byte {
 	case pathScript:
 		return htmlPage(bodyScript)
 	case pathPage:
-		return htmlPage(bodyPage)
+		return distinctPages()[0]
 	case pathCall:
 		return grpcMessage(bodyKB)
 	case pathUpload:
@@ -253,6 +254,8 @@ func (j *Job) run() (_ Result, err error) {
 		return loadBurst(j)
 	case j.Path == pathUpload:
 		return loadUpload(j)
+	case j.Path == pathVisit:
+		return loadVisits(j)
 	}
 	switch j.Kind {
 	case "http":

@@ -100,6 +100,9 @@ func originMain(args []string) int {
 		var err error
 		server := newWorkerServer(w.Name, 0, streams)
 		server.delay, server.opened = cfg.Delay, opened
+		if i < count {
+			server.addContent()
+		}
 		w.HTTPAddress, err = startWorker(host, server, nil)
 		w.Address = w.HTTPAddress
 		if err == nil && cfg.Packet > 0 {
@@ -140,9 +143,8 @@ type workerServer struct {
 	name            string
 	packet          int // AJP packet size in bytes, or 0 for HTTP
 	kb, kb100, sink []byte
-	page            []byte
 	none            []byte            // the empty response to OPTIONS, HEAD and health checks
-	resources       map[string][]byte // browserResources, by request target
+	resources       map[string][]byte // browserResources and the content of addContent, by request target
 	upload          []byte
 	streams         *streamSet
 	delay           delayRange
@@ -153,7 +155,6 @@ func newWorkerServer(name string, packet int, streams *streamSet) *workerServer 
 	s := &workerServer{name: name, packet: packet, upload: pattern(postBody), streams: streams, opened: new(atomic.Int64)}
 	s.kb = s.buildResponse("text/html;charset=UTF-8", wantBody(pathKB))
 	s.kb100 = s.buildResponse("application/octet-stream", wantBody(path100KB))
-	s.page = s.buildResponse("text/html;charset=UTF-8", wantBody(pathPage))
 	s.sink = s.buildResponse("text/plain", wantBody(pathSink))
 	s.none = s.buildResponse("text/plain", nil)
 	s.resources = make(map[string][]byte)
@@ -161,6 +162,16 @@ func newWorkerServer(name string, packet int, streams *streamSet) *workerServer 
 		s.resources[contextReal+r.path] = r.response(name)
 	}
 	return s
+}
+
+// addContent adds the responses for distinctPages and visitResources, which are too large for every worker of a table.
+func (s *workerServer) addContent() {
+	for i, page := range distinctPages() {
+		s.resources[pageTarget(i)] = s.buildResponse("text/html;charset=UTF-8", page)
+	}
+	for _, r := range visitResources() {
+		s.resources[contextReal+r.path] = r.response(s.name)
+	}
 }
 
 // buildResponse returns a complete serialized response. The variadic arguments are additional
@@ -280,8 +291,6 @@ func (s *workerServer) responseToGet(target string, head []byte) []byte {
 		return s.buildResponse("text/plain", strconv.AppendInt(nil, s.opened.Load(), 10))
 	case path100KB:
 		return s.kb100
-	case pathPage:
-		return s.page
 	case pathHead:
 		return s.buildResponse("text/plain", head)
 	case pathLogin:

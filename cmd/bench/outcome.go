@@ -63,7 +63,8 @@ type estimate struct {
 	value  float64
 	margin float64 // half the width of the 95% confidence interval
 	lower  float64 // the lower end of that interval, which need not be symmetric
-	rounds int     // 0 if there is no value
+	upper  float64
+	rounds int // 0 if there is no value
 }
 
 // estimateOf sorts values in place. The confidence interval comes from order statistics, so it
@@ -76,7 +77,7 @@ func estimateOf(values []float64) estimate {
 	value := median(values)
 	outside := max(0, int((float64(n)-1.96*math.Sqrt(float64(n))-1)/2))
 	lower, upper := values[outside], values[n-1-outside]
-	return estimate{value: value, margin: (upper - lower) / 2, lower: lower, rounds: n}
+	return estimate{value: value, margin: (upper - lower) / 2, lower: lower, upper: upper, rounds: n}
 }
 
 // format formats the value without its margin.
@@ -139,6 +140,17 @@ type verdict struct {
 
 // missed reports whether the whole confidence interval is above the limit.
 func (v verdict) missed() bool { return v.got.lower > v.limit }
+
+// status returns the verdict in words. A goal is met only if the whole confidence interval is within the limit.
+func (v verdict) status() string {
+	switch {
+	case v.missed():
+		return "MISSED"
+	case v.got.upper > v.limit:
+		return "undecided"
+	}
+	return "met"
+}
 
 // verdicts compares the results with those goals for which the necessary proxies have results.
 func (o *Outcome) verdicts() (verdicts []verdict) {

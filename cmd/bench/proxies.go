@@ -53,6 +53,9 @@ type setup struct {
 	Algorithm   string   // if set, the directive that replaces round-robin for uneven workers, which serve no other paths
 	Register    bool     // workers register over MCMP
 	Modules     []module // httpd modules to load
+
+	CompressedVisit bool // the peers compress a visit's text at their default level; quorate has its defaults
+	PlainVisit      bool // no proxy compresses
 }
 
 // group is a set of workers that serve the same contexts. Only the first group receives traffic.

@@ -87,14 +87,11 @@ func (r *Report) printSummary(w io.Writer) {
 	fmt.Fprintln(t, "\nSCENARIO\tMETRIC\tLIMIT\tRESULT\tMARGIN\t")
 	for _, o := range r.Outcomes {
 		for _, v := range o.verdicts() {
-			label, status := v.metric.title, "met"
+			label := v.metric.title
 			if v.over != "" {
 				label += " ÷ " + v.over
 			}
-			if v.missed() {
-				status = "MISSED"
-			}
-			fmt.Fprintf(t, "%s\t%s\t%g\t%.3f\t%.3f\t%s\n", o.Scenario, label, v.limit, v.got.value, v.got.margin, status)
+			fmt.Fprintf(t, "%s\t%s\t%g\t%.3f\t%.3f\t%s\n", o.Scenario, label, v.limit, v.got.value, v.got.margin, v.status())
 		}
 	}
 	t.Flush()

@@ -87,6 +87,14 @@ func TestOneBadRoundDoesNotExcuseTheOthers(t *testing.T) {
 	}
 }
 
+func TestGoalIsMetOnlyWithItsWholeInterval(t *testing.T) {
+	for want, rounds := range map[string][]float64{"met": {1.1, 1.2, 1.3}, "undecided": {1.1, 1.2, 1.31}, "MISSED": {1.31, 1.5, 1.8}} {
+		if got := (verdict{limit: 1.3, got: estimateOf(rounds)}).status(); got != want {
+			t.Errorf("%v: %s, want %s", rounds, got, want)
+		}
+	}
+}
+
 func TestMissedGoalSetsExitCode(t *testing.T) {
 	o := sampleOutcome()
 	r := &Report{Outcomes: []*Outcome{o}}

@@ -179,11 +179,12 @@ func (b *bench) setupFor(s series, sc *scenario, workers []worker) setup {
 		ManyFiles: sc.job.Path == pathFiles, WorkerTLS: sc.kind() == kindReuse, Upload: sc.kind() == kindUpload,
 		Threads: s.threads, Connections: b.files/2 - 1500, Files: b.files,
 		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
-		Static: sc.job.isStatic(), Gzip: sc.job.Gzip && !sc.job.isStatic(), Siblings: sc.job.Path == pathScript,
+		Static: sc.job.isStatic(), Gzip: sc.job.Path == pathPage, Siblings: sc.job.Path == pathScript,
+		CompressedVisit: sc.job.Path == pathVisit && sc.job.Gzip, PlainVisit: sc.name == plainVisitScenario,
 		Limited: sc.name == limitedScenario, Zoned: sc.name == zonedScenario,
 		ManySites: sc.name == sitesScenario, TCP: sc.tcp,
 		FixedRate: sc.job.Rate > 0, GRPC: sc.job.Path == pathCall,
-		Idle: sc.kind() == kindIdle, LargeBody: len(wantBody(sc.job.Path)) >= bodyPage || sc.job.Path == pathBrowser,
+		Idle: sc.kind() == kindIdle, LargeBody: len(wantBody(sc.job.Path)) >= bodyPage || sc.job.Path == pathBrowser || sc.job.Path == pathVisit,
 	}
 }
 

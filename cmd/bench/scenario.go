@@ -110,6 +110,8 @@ func (s *scenario) includesPeer(p *peer) bool {
 		return p.name == "httpd"
 	case s.job.Path == pathCall:
 		return !p.slow || p.name == "caddy"
+	case s.job.Path == pathVisit:
+		return !p.slow || p.name == "caddy"
 	case content:
 		return strings.HasPrefix(p.name, "nginx")
 	}
@@ -129,6 +131,7 @@ func allScenarios() []*scenario {
 	secure := func(j *Job) { j.Kind = "tls" }
 	h2 := func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 16, 4 }
 	browser := with(get(pathBrowser), func(j *Job) { h2(j); j.Hosts = hostNames()[:1] })
+	visit := with(get(pathVisit), func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 4, 10 })
 	const ms = time.Millisecond
 	uneven := func(name, title string, workers unevenness) *scenario {
 		// A round covers one pause of each worker.
@@ -161,6 +164,8 @@ func allScenarios() []*scenario {
 		{name: "h2-static-many", title: "HTTP/2, 40,000 static files", job: with(get(pathFiles), h2)},
 		{name: "precompressed", title: "Precompressed 744 KB file", job: with(get(pathScript), func(j *Job) { j.Gzip = true })},
 		{name: "gzip", title: "gzip of a 50 KB page", job: with(get(pathPage), func(j *Job) { j.Gzip = true })},
+		{name: "first-visit", title: "First visit, compressed: 30 requests for 1.3 MB", job: with(visit, func(j *Job) { j.Gzip = true })},
+		{name: plainVisitScenario, title: "First visit, uncompressed", job: visit},
 		{name: "tls", title: "TLS, GET 1 KB", job: with(small, secure)},
 		{name: "tls-connect", title: "TLS, a full handshake per request", job: with(connect, secure)},
 		{name: "tls-burst", title: "1,500 concurrent RSA handshakes", rsa: true, rounds: briefRounds,
@@ -258,6 +263,7 @@ var goals = map[string][]goal{
 	"rules":           {{cpu, bestPeer, 1.25}},
 	"static":          {{cpu, bestPeer, 1.3}},
 	"gzip":            {{cpu, bestPeer, 1}},
+	"first-visit":     {{cpu, bestPeer, 0.25}},
 	"tls":             {{cpu, bestPeer, 1.15}},
 	"tls-connect":     {{cpu, bestPeer, 2}},
 	"h2":              {{cpu, bestPeer, 1.1}},

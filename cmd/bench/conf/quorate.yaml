@@ -23,6 +23,8 @@ shared:
 {{- else if .Gzip}}
   compression: {gzip_level: 5}
 shared: {rules: [{compress: true}]}
+{{- else if .PlainVisit}}
+shared: {rules: [{compress: false}]}
 {{- else if .Limited}}
 shared: {applications: [{context: /app, concurrency: {per_worker: 1000, total: 2000}}]}
 {{- else if .Zoned}}
