@@ -37,7 +37,7 @@ func findExposures(s *fsm.State, t *route.Table) map[exposure][]string {
 	found, paths := map[exposure][]string{}, map[fsm.Path]bool{}
 	forEachContext(s, func(n *fsm.Node, v *fsm.VHost, c *fsm.Context) {
 		closed := t.ClosedNeighbor(n.Route, v.ID, c.Path)
-		if closed != nil && startsSessions(s, t, n, v, c) && !t.TurnsAwayVisitors(n.Route, v.ID, closed.Path) {
+		if closed != nil && startsSessions(s, t, n, v, c) {
 			x := exposure{entranceOf(s, n, v, c), closed.Path, closed.IsInRollout()}
 			found[x] = append(found[x], string(n.Route))
 			paths[c.Path] = true

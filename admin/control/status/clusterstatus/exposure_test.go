@@ -62,7 +62,6 @@ func TestExposureIsReportedOnlyIfRoutingCannotAvoidIt(t *testing.T) {
 
 		{"withheld", both.rollOut(t, "/billing"), ""},
 		{"rolled back", lost, ""},
-		{"only that worker has the root", blueAndGreen("/billing").app(fsm.OpEnable, "green", "a.example", "/").rollOut(t, "/billing"), ""},
 		{"at 100%", both.rollOut(t, "/billing", promote, promote), ""},
 		{"finished", both.rollOut(t, "/billing", promote, promote, finish), ""},
 		{"no rollout", both.operator(fsm.OpDrain, "green", "/billing"), ""},
