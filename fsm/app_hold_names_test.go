@@ -29,3 +29,16 @@ func TestHoldStoresItsOtherNamesFromSchema10(t *testing.T) {
 		t.Error("an empty name was accepted")
 	}
 }
+
+func TestHoldWithoutAHostStoresItsSparedNamesFromSchema11(t *testing.T) {
+	hold := Command{Op: OpHold, Origin: FromOperator, Context: "/cart", Aliases: []string{"b.example", AnyName}}
+	for schema, want := range map[uint16][]string{10: nil, 11: {AnyName, "b.example"}} {
+		held := mustAccept(t, raisedState(t, schema), hold)
+		restored := restoreFrom(t, raisedState(t, schema), held)
+		for name, h := range map[string]AppHold{"applied": held.AppHolds()[0], "restored": restored.AppHolds()[0]} {
+			if !slices.Equal(h.SparedNames(), want) || h.OtherNames() != nil {
+				t.Errorf("schema %d, %s: spares %q and covers %q, want %q and none", schema, name, h.SparedNames(), h.OtherNames(), want)
+			}
+		}
+	}
+}

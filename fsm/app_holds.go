@@ -16,7 +16,7 @@ type AppHold struct {
 	Hold  Hold
 	Page  string // maintenance page; "" means the default error response
 
-	otherNames string // see OtherNames; not a slice, so that holds can be compared
+	otherNames string // see OtherNames and SparedNames; not a slice, so that holds can be compared
 }
 
 // Limits on application holds.
@@ -105,7 +105,7 @@ func (t applier) saveAppHolds(list []AppHold) {
 			t.saveNode(next)
 		}
 	}
-	t.addEvent(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: strings.TrimSpace(t.c.holdDetail() + describeHoldNames(t.holdNamesOf(t.c)))})
+	t.addEvent(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: strings.TrimSpace(t.c.holdDetail() + t.describeHoldNames(t.c))})
 }
 
 // effectiveHold returns the strictest hold on path p for a virtual host with the given aliases. It

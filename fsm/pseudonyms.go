@@ -156,7 +156,7 @@ func (s *State) Renamed(n Names) *State {
 		c.putIntent(&i)
 	}
 	apps := mapSlice(s.AppHolds(), func(h AppHold) AppHold {
-		otherNames := joinHoldNames(n.renameHosts(h.OtherNames()))
+		otherNames := joinHoldNames(n.renameHosts(h.storedNames()))
 		return AppHold{n.renameHost(h.Alias), n.renamePath(h.Path), n.renameHold(h.Hold), n("page", h.Page), otherNames}
 	})
 	slices.SortFunc(apps, func(a, b AppHold) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Alias, b.Alias)) })

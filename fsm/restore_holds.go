@@ -46,7 +46,7 @@ func (r *restorePlanner) restorableCommands(source *State, i *Intent) []Command 
 // appHoldCommands returns the commands that recreate the application holds of s.
 func (s *State) appHoldCommands() (cmds []Command) {
 	for _, h := range s.AppHolds() {
-		cmds = append(cmds, h.Hold.toCommand(Command{Alias: h.Alias, Aliases: h.OtherNames(), Context: h.Path, Page: h.Page}))
+		cmds = append(cmds, h.Hold.toCommand(Command{Alias: h.Alias, Aliases: h.storedNames(), Context: h.Path, Page: h.Page}))
 	}
 	return cmds
 }

@@ -100,8 +100,17 @@ func appCommands(st *fsm.State, op fsm.Op, q *api.IntentRequest) []fsm.Command {
 
 	keepEarlier(q, st, &c)
 	c.Page = q.Page
-	if old := appHoldOf(st, id); old != nil { // the request may repeat a drain, or follow it with a hold
+	old := appHoldOf(st, id)
+	if old != nil { // the request may repeat a drain, or follow it with a hold
 		c.Page = cmp.Or(q.Page, old.Page)
+	}
+	switch {
+	case id.Host == "" && old != nil: // its workers can have left too long ago to tell their names from those of others
+		c.Aliases = old.SparedNames()
+		return []fsm.Command{c}
+	case id.Host == "":
+		c.Aliases = appid.NamesOfOthers(st, id.Path)
+		return []fsm.Command{c}
 	}
 	names, _ := namesOfHold(st, id)
 	for _, name := range names {

@@ -145,24 +145,3 @@ func TestChangeAffectsOnlyTheApplicationsThatItNames(t *testing.T) {
 		t.Errorf("only %d changes were accepted", accepted)
 	}
 }
-
-func TestPathAloneIsStoredUnderItsSiteIfOthersHaveItsRequests(t *testing.T) {
-	for name, c := range map[string]struct{ owner, other, want string }{
-		"a site by alias beside another":         {"a.example", "b.example", "a.example"},
-		"a site by alias and its own root":       {"a.example", "a.example", ""},
-		"stock servers beside a site":            {"localhost", "b.example", "localhost"},
-		"stock servers below a front end":        {"localhost", "*", ""},
-		"workers for all hosts above a site's /": {"*", "b.example", ""},
-	} {
-		f := apitest.NewEmptyCluster()
-		f.MustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
-		f.AddWorker(t, "owner", "mycluster", c.owner, "/cart")
-		f.AddWorker(t, "other", "mycluster", c.other, "/")
-		got := apitest.Decode[api.Drain](openAPI(t, f, nil).Call("POST /api/v1/contexts/hold", `{"context": "/cart"}`), 200)
-		apitest.WantEqual(t, name, got.Alias, c.want)
-
-		f.MustApply(t, fsm.Command{Op: fsm.OpRemove, Route: "owner", Whole: true})
-		host := map[bool]string{true: c.owner, false: "unlisted.example"}[appid.IsSiteName(c.owner)]
-		apitest.WantEqual(t, name+", once its workers have stopped", proxy.TableOf(f.Current()).Reach(host, "/cart").Why, route.OnHold)
-	}
-}

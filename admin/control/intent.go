@@ -28,7 +28,9 @@ func resolveIntent(q *api.IntentRequest, st *fsm.State, route fsm.JVMRoute, op f
 	if route != "" {
 		return checkWorkerChange(st, route, op, q)
 	}
-	q.Alias = storedHost(st, id)
+	if h := appHoldOf(st, id); h != nil {
+		q.Alias = h.Alias
+	}
 	return checkAppChange(st, op, q)
 }
 
@@ -69,10 +71,9 @@ func (c *Call) planIntent(route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) (
 	if q.ForZone && route == "" {
 		return nil, api.InvalidField("for_zone", "for_zone applies only to a worker: omit it, or name a worker")
 	}
-	asked := *q // the commands can add its host
 	commands := c.intentCommands(c.state, route, op, q)
 	if route == "" {
-		if err := cmp.Or(c.checkScope(commands), checkOneApplication(c.state, op, &asked), checkCanBeHeldApart(c.state, op, &asked)); err != nil {
+		if err := cmp.Or(c.checkScope(commands), checkOneApplication(c.state, op, q)); err != nil {
 			return nil, err
 		}
 	}
@@ -129,7 +130,7 @@ func (c *Control) UnservedWithout(worker, path, alias string, others ...string) 
 // intentCommands returns the commands for a drain, hold or release.
 func (c *Call) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) []fsm.Command {
 	if route == "" {
-		return applicationCommands(st, op, q)
+		return appCommands(st, op, q)
 	}
 	command := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if q.ForZone {

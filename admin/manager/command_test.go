@@ -166,7 +166,7 @@ func TestManagerCommandNeedsAConfirmedState(t *testing.T) {
 
 func TestManagerCannotEndAHoldOnAllWorkers(t *testing.T) {
 	a := newManagerAPI(t, nil)
-	a.Call("POST /api/v1/contexts/hold", `{"context": "/api"}`).WantStatus(200)
+	a.Call("POST /api/v1/contexts/hold", `{"context": "localhost/api"}`).WantStatus(200)
 	r := a.Call("GET "+admin.ManagerPath+"?Cmd=ENABLE-APP&JVMRoute=app-1&Alias=localhost&Context=/api", "")
 	apitest.WantContains(t, r.Header().Get("Mess"), "quorate release --context localhost/api")
 

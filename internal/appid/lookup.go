@@ -47,6 +47,11 @@ type recent struct {
 	balancer string
 }
 
+// predatesSites reports whether the deployment has left before the sites of its balancer got their present hosts.
+func (d recent) predatesSites(s *fsm.State) bool {
+	return len(s.SitesOf(d.balancer)) > 0 && !s.AreSiteHosts(d.Aliases)
+}
+
 // recentAt lists the deployments at a path. For a worker that has none, it lists those that have recently left.
 func recentAt(s *fsm.State, path fsm.Path) (list []recent) {
 	isDeployed := map[fsm.JVMRoute]bool{}
@@ -110,18 +115,20 @@ func All(s *fsm.State) (list []ID) {
 	return list
 }
 
-// SitesAt returns a selector for each site that has an application at a path, or that is declared there. If no worker
-// has the path, the workers that have recently left count.
+// SitesAt returns a selector for each site that has an application at a path, or that is declared there. Workers
+// that have recently left count.
 //
 // The workers for all hosts are a site of their own only if they share their requests with no site by alias. If
 // aliases are ignored, all workers without a declared site form one.
 func SitesAt(s *fsm.State, path fsm.Path) (list []ID) {
 	var named, merged []Deployment
-	for _, d := range presentOrRecentAt(s, path) {
-		if s.AreSiteHosts(d.Aliases) || (s.Settings().UseAlias != "false" && !d.hasAlias("*")) {
-			named = append(named, d)
-		} else {
-			merged = append(merged, d)
+	for _, d := range recentAt(s, path) {
+		switch {
+		case d.predatesSites(s):
+		case s.AreSiteHosts(d.Aliases), s.Settings().UseAlias != "false" && !d.hasAlias("*"):
+			named = append(named, d.Deployment)
+		default:
+			merged = append(merged, d.Deployment)
 		}
 	}
 	for _, site := range groupBySite(named) {
@@ -138,18 +145,6 @@ func SitesAt(s *fsm.State, path fsm.Path) (list []ID) {
 	}
 	slices.SortFunc(list, ID.Compare)
 	return slices.Compact(list)
-}
-
-func presentOrRecentAt(s *fsm.State, path fsm.Path) (list []Deployment) {
-	for _, n := range s.Nodes() {
-		list = append(list, SitesOf(s, n, path)...)
-	}
-	if list == nil {
-		for _, d := range recentAt(s, path) {
-			list = append(list, d.Deployment)
-		}
-	}
-	return list
 }
 
 // SelectorHost returns the host name that selects the deployment.

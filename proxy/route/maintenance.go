@@ -32,6 +32,7 @@ type heldApp struct {
 
 	otherNames    []string // normalized and sorted, without fsm.AnyName
 	coversAnyName bool
+	sparedNames   map[string]bool // normalized; includes fsm.AnyName
 
 	siteKey string // the key of the virtual host of the declared site to which the name belongs, or ""
 }
@@ -44,7 +45,10 @@ func (m maintenance) updatedFor(s *fsm.State) maintenance {
 	}
 	next := maintenance{source: now, settings: s.Settings()}
 	for i := range now {
-		c := heldApp{AppHold: &now[i]}
+		c := heldApp{AppHold: &now[i], sparedNames: map[string]bool{}}
+		for _, name := range c.SparedNames() {
+			c.sparedNames[hostname.NormalizeAlias(name)] = true
+		}
 		if c.Alias != "" {
 			c.hosts = []string{hostname.NormalizeAlias(c.Alias)}
 			c.listed = appid.ListedSiteOf(s, c.AppHold)
@@ -93,6 +97,9 @@ func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.A
 
 // coversHost reports whether the hold applies to a request within its path. isDeployed is set if g has that path.
 func (h *heldApp) coversHost(t *Table, host string, s *contextFilter, g *pathGroup, isDeployed bool) bool {
+	if !isDeployed && h.spares(t, host, s) {
+		return false
+	}
 	if s.site != nil {
 		return s.site.isHeldBy(h, host, isDeployed)
 	}

@@ -18,6 +18,21 @@ func (h *heldApp) setOtherNames() {
 	slices.Sort(h.otherNames)
 }
 
+// spares reports whether a request goes to one of the sites that h has stored as those of other applications.
+func (h *heldApp) spares(t *Table, host string, s *contextFilter) bool {
+	if s.site != nil {
+		return h.sparesSite(s.site)
+	}
+	if name, isListed := t.aliasForHost(host); isListed {
+		return h.sparedNames[name]
+	}
+	return h.sparedNames[fsm.AnyName] && s.balancer == "" // a rule can publish the held application under any name
+}
+
+func (h *heldApp) sparesSite(s *declaredSite) bool {
+	return slices.ContainsFunc(s.vhost.names, func(name string) bool { return h.sparedNames[name] })
+}
+
 // coversOtherName reports whether a host is one of the other names that h has stored.
 func (h *heldApp) coversOtherName(t *Table, host string) bool {
 	if len(h.otherNames) == 0 {

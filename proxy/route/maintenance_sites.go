@@ -21,7 +21,7 @@ func (h *heldApp) coversURL(f *Request, own *declaredSite, g *pathGroup) bool {
 	if own == nil || (g != nil && isWithinContext(g.path, own.Path)) {
 		return false
 	}
-	if len(h.hosts) > 0 && !h.belongsTo(own) {
+	if h.sparesSite(own) || (len(h.hosts) > 0 && !h.belongsTo(own)) {
 		return false
 	}
 	return isWithinContext(f.originalPath(), string(h.Path)) && own.isHeldBy(h, f.host, false)
