@@ -44,6 +44,31 @@ func TestRolloutLeavesAnotherBalancerAlone(t *testing.T) {
 	}
 }
 
+func TestRollbackNeedsABalancerOnlyBesideTheSameApplication(t *testing.T) {
+	for name, c := range map[string]struct {
+		sites       []fsm.Site
+		prod, stage string
+		want        int
+	}{
+		"declared sites":              {[]fsm.Site{siteOf("prod"), siteOf("stage")}, "localhost", "localhost", 200},
+		"sites by alias":              {nil, "prod.example", "stage.example", 200},
+		"stock servers beside a site": {nil, "localhost", "stage.example", 200},
+		"the same alias":              {nil, "prod.example", "prod.example", 400},
+		"stock servers":               {nil, "localhost", "localhost", 400},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newHoldFixture(t, c.sites...)
+			f.Cluster.AddWorker(t, "blue", "prod", c.prod, "/cart")
+			f.Cluster.AddWorker(t, "green", "prod", c.prod, "/cart")
+			f.Cluster.AddWorker(t, "stage-1", "stage", c.stage, "/cart")
+			f.Call("POST /api/v1/rollouts/start", `{"context": "/cart", "balancer": "prod", "to_workers": ["green"]}`).WantStatus(200)
+			for _, action := range []string{"pause", "rollback"} {
+				f.Call("POST /api/v1/rollouts/"+action, `{"context": "/cart"}`).WantStatus(c.want)
+			}
+		})
+	}
+}
+
 func TestRollRecordIsForOneBalancer(t *testing.T) {
 	for _, schema := range []uint16{fsm.MinSchema, fsm.SchemaVersion} {
 		a := newStagedAPI(t, schema)

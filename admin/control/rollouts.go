@@ -34,7 +34,7 @@ func ChangeRollout(action fsm.RolloutAction) Handler[api.RolloutActionRequest, a
 		if err != nil {
 			return api.RolloutResult{}, err
 		}
-		if err := checkRolloutBalancer(q, c, x); err != nil {
+		if err := checkRolloutBalancer(q, c, action, x); err != nil {
 			return api.RolloutResult{}, err
 		}
 		before := c.Observer.Rollout(c.state, x)
@@ -77,8 +77,13 @@ func findRollout(q *api.RolloutActionRequest, st *fsm.State) (*fsm.Rollout, erro
 }
 
 // checkRolloutBalancer refuses an action on x, the only rollout that q matches, if q could also mean another balancer's
-// application. Staging's pipeline would otherwise act on production.
-func checkRolloutBalancer(q *api.RolloutActionRequest, c *Call, x *fsm.Rollout) error {
+// application. Staging's pipeline would otherwise act on production. A pause or rollback can be urgent, so it is
+// refused only if no host name tells the two applications apart.
+func checkRolloutBalancer(q *api.RolloutActionRequest, c *Call, action fsm.RolloutAction, x *fsm.Rollout) error {
+	isUrgent := action == fsm.RolloutPause || action == fsm.RolloutRollBack
+	if isUrgent && !appid.HasTwin(c.state, x) {
+		return nil
+	}
 	id, err := resolveApplication(c.state, q.Context, "")
 	if err != nil {
 		return err

@@ -45,6 +45,13 @@ func RolloutQualifier(s *fsm.State, r *fsm.Rollout) string {
 	return Qualifier(s, ID{r.Alias, r.Path}, r.Balancer)
 }
 
+// HasTwin reports whether another balancer has, or has recently had, the application of r under the same name.
+func HasTwin(s *fsm.State, r *fsm.Rollout) bool {
+	return slices.ContainsFunc(recentAt(s, r.Path), func(d recent) bool {
+		return d.balancer != r.Balancer && (d.Site == r.Alias || d.hasAlias(r.Alias))
+	})
+}
+
 // Choice returns the arguments that select an application, with a balancer unless that is "".
 func Choice(name, balancer string) string {
 	if balancer == "" {
