@@ -19,6 +19,7 @@ type Result struct {
 	CompleteSince time.Time `json:"complete_since,omitzero"`
 	Limits        []Limit   `json:"limits,omitempty"`    // the replicas that have searched less than the whole period
 	Estimated     bool      `json:"estimated,omitempty"` // the ranking and the number of matches come partly from a sample
+	Uncounted     bool      `json:"uncounted,omitempty"` // the limit has ended the search of an access log, so more than `matched` requests can match
 
 	ByUser bool `json:"by_user,omitempty"` // the parameter `user` has been applied; a replica of 0.9.0 ignores it
 
@@ -125,6 +126,7 @@ func Merge(q *Query, after string, parts []Result) Result {
 		all.Limits = append(all.Limits, p.Limits...)
 		all.Matched += p.Matched
 		all.Estimated = all.Estimated || p.Estimated
+		all.Uncounted = all.Uncounted || p.Uncounted
 		if p.CompleteSince.After(all.CompleteSince) {
 			all.CompleteSince = p.CompleteSince
 		}

@@ -3,6 +3,7 @@ package requestlog
 import (
 	"context"
 	"math"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -74,6 +75,8 @@ func (s Source) Search(ctx context.Context, q *Query) Result {
 		since, reason = s.addFromAccessLog(ctx, q, since, hasDropped, &res)
 		isAllThatExists = reason == logStarts
 	}
+	isLogUnread := s.AccessLog != "" && reason != "" && reason != logStarts
+	res.Uncounted = isLogUnread && len(res.Requests) == q.Limit
 	// Without a period, the start of the process or of its log is only worth a note if nothing else is shown.
 	res.CompleteSince = time.Time{}
 	if reason != "" && (!isAllThatExists || !q.Since.IsZero() || res.Matched == 0) {
@@ -129,6 +132,7 @@ func (s Source) addFromAccessLog(ctx context.Context, q *Query, since time.Time,
 	}
 
 	var line accessLine
+	contexts := s.contextsFor(q)
 	found := 0
 	reason := logStarts
 	visit := func(text []byte) bool {
@@ -143,7 +147,7 @@ func (s Source) addFromAccessLog(ctx context.Context, q *Query, since time.Time,
 		if end.Before(since) {
 			since = end
 		}
-		if !s.matches(q, &line) {
+		if !s.matches(q, &line, contexts) {
 			return true
 		}
 		r := line.record(s.State)
@@ -171,14 +175,36 @@ func (s Source) addFromAccessLog(ctx context.Context, q *Query, since time.Time,
 	return since, reason
 }
 
-// matches is Query.Matches for a line of the access log.
-func (s Source) matches(q *Query, l *accessLine) bool {
+// contextsFor returns the deployed context paths below the one that q selects, and then that one.
+func (s Source) contextsFor(q *Query) (paths []fsm.Path) {
+	if q.application.Path == "" {
+		return nil
+	}
+	for _, id := range appid.All(s.State) {
+		if appid.Encloses(q.application.Path, id.Path) {
+			paths = append(paths, id.Path)
+		}
+	}
+	slices.Sort(paths)
+	return append(slices.Compact(paths), q.application.Path)
+}
+
+// matches is Query.Matches for a line of the access log. The contexts are those of contextsFor.
+func (s Source) matches(q *Query, l *accessLine, contexts []fsm.Path) bool {
 	if q.user != "" && !strings.EqualFold(q.user, l.value(`"user":`)) {
 		return false
 	}
 	l.parseFor(q)
 	if q.kinds != nil && !slices.ContainsFunc(q.kinds, l.canHaveOutcome) {
 		return false
+	}
+	if contexts != nil && l.Context == "" && l.Status != http.StatusNotFound { // a request without a worker is logged without a context
+		l.parsePath()
+		path := fsm.Path(l.Path)
+		at := slices.IndexFunc(contexts, func(c fsm.Path) bool { return c == path || appid.Encloses(c, path) })
+		if at >= 0 {
+			l.Context = string(contexts[at])
+		}
 	}
 	if q.application.Host != "" && l.Context == string(q.application.Path) {
 		id, _ := appid.Resolve(s.State, appid.ID{Host: fsm.CanonicalHost(l.Host), Path: q.application.Path}, "")

@@ -118,6 +118,35 @@ func TestRequestInMemoryAndInTheLogIsListedOnce(t *testing.T) {
 	}
 }
 
+func TestCountIsALowerBoundIfTheLimitEndsTheSearch(t *testing.T) {
+	s, _ := newSource(t, 20)
+	writeLog(t, s.AccessLog, 1, 17, nil)
+	for query, want := range map[string]bool{"limit=5": true, "limit=18": false} {
+		q := mustParse(t, query, searchStart)
+		if res := Merge(q, "", []Result{s.Search(t.Context(), q)}); res.Uncounted != want {
+			t.Errorf("%s: %d matches, and Uncounted is %t", query, res.Matched, res.Uncounted)
+		}
+	}
+}
+
+func TestOwnResponseInTheLogBelongsToTheContextOfItsPath(t *testing.T) {
+	s, _ := newSource(t, 20)
+	s.State, _ = fsm.Preview(s.State, fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: "h", Port: 80}})
+	s.State, _ = fsm.Preview(s.State, fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop/api"}})
+	const own = `,"context":"","worker":"","status":%d,"path":%q`
+	writeLog(t, s.AccessLog, 0, 4, map[int]string{
+		1: fmt.Sprintf(own, 503, "/shop/cart"),
+		2: fmt.Sprintf(own, 503, "/shopping"),
+		3: fmt.Sprintf(own, 503, "/shop/api/x"),
+		4: fmt.Sprintf(own, 404, "/shop/cart"),
+	})
+	for query, want := range map[string]string{"context=/shop": "r1 r0", "context=shop.example/shop/api": "r3"} {
+		if ids, _ := search(t, s, query); ids != want {
+			t.Errorf("%s: got %q, want %q", query, ids, want)
+		}
+	}
+}
+
 func TestSearchSaysWhyItHasEnded(t *testing.T) {
 	const started = "Searched only back to 2026-11-24 12:00:00 UTC on lb1: "
 	unreadable, _ := newSource(t, 0)

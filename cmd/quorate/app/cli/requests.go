@@ -174,7 +174,9 @@ func printRequestResult(g *cmdutil.Globals, res *requestlog.Result, raw []byte, 
 		fmt.Fprintln(g.Stdout, "No requests match.")
 	default:
 		printRequests(g, t, res.Requests)
-		if res.Matched > len(res.Requests) {
+		if res.Uncounted {
+			fmt.Fprintf(g.Stderr, "Showing %d of at least %d matching requests. To see more, use --limit or a filter.\n", len(res.Requests), res.Matched)
+		} else if res.Matched > len(res.Requests) {
 			fmt.Fprintf(g.Stderr, "Showing %d of %d matching requests. To see more, use --limit or a filter.\n", len(res.Requests), res.Matched)
 		}
 		if g.StderrTerminal() {
