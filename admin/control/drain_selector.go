@@ -37,6 +37,13 @@ func applicationsOf(st *fsm.State, route fsm.JVMRoute, id appid.ID) []string {
 	if list == nil && id.Path != "" {
 		list = append(list, id)
 	}
+	allHosts := appid.ID{Host: "*", Path: id.Path}
+	if route == "" && id.Host != "" && appid.IsListed(st, allHosts) {
+		names, _ := namesOfHold(st, id)
+		if slices.Contains(names, fsm.AnyName) { // these workers serve only this application
+			list = append(list, allHosts)
+		}
+	}
 	slices.SortFunc(list, appid.ID.Compare)
 	return appid.Strings(slices.Compact(list))
 }

@@ -66,11 +66,10 @@ func (d recent) isNamed(host string) bool {
 }
 
 // isPartOf reports whether the deployment only shares the requests of the application with these names and balancers.
-// Beside a site name, a worker for all hosts is an application of its own.
 func (d recent) isPartOf(names, balancers []string) bool {
 	listed := fsm.ListedNames(d.Aliases)
 	hasOtherName := slices.ContainsFunc(listed, func(name string) bool { return !slices.Contains(names, name) })
-	return slices.Contains(balancers, d.balancer) && !hasOtherName && (len(listed) > 0 || (d.hasAlias("*") && len(names) == 0))
+	return slices.Contains(balancers, d.balancer) && !hasOtherName && (len(listed) > 0 || d.hasAlias("*"))
 }
 
 func selectsBalancerByHost(r fsm.Rule) bool { return r.Balancer != "" && len(r.Hosts) > 0 }
