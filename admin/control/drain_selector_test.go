@@ -79,6 +79,15 @@ func TestPathAloneSparesOnlyOtherApplications(t *testing.T) {
 	}
 }
 
+func TestPathAloneSparesAllAliasesIfTheyAreIgnored(t *testing.T) {
+	f := newHoldFixture(t, siteOf("shop"))
+	f.Cluster.EditSettings(t, func(s *fsm.Settings) { s.UseAlias = "false" })
+	f.Cluster.AddWorker(t, "shop-1", "shop", "localhost", "/cart")
+	f.Cluster.AddWorker(t, "other", "mycluster", "localhost", "/")
+	f.change("hold", "").WantStatus(200)
+	f.wantHeld("at first", map[string]bool{"shop.example": true, "localhost": false, "z.example": false})
+}
+
 func TestSparedSiteIsHeldWhileItHasThePath(t *testing.T) {
 	f := newHoldFixture(t, siteOf("shop"), siteOf("other"))
 	f.Cluster.AddWorker(t, "shop-1", "shop", "localhost", "/cart")

@@ -23,7 +23,7 @@ func (h *heldApp) spares(t *Table, host string, s *contextFilter) bool {
 	if s.site != nil {
 		return h.sparesSite(s.site)
 	}
-	if name, isListed := t.aliasForHost(host); isListed {
+	if name, isListed := t.aliasForHost(host); isListed && t.useAlias != aliasNever {
 		return h.sparedNames[name]
 	}
 	return h.sparedNames[fsm.AnyName] && s.balancer == "" // a rule can publish the held application under any name
