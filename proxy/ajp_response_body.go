@@ -38,6 +38,28 @@ func (k *ajpTransport) discardBody() bool {
 	return k.relayBody()
 }
 
+func (k *ajpTransport) skipBody() bool {
+	for skip := beginSkip(); ; {
+		event, _, _, took, err := k.stream.Next(k.in[k.at:k.n])
+		k.at += took
+		switch {
+		case err != nil, event == ajp.Ask:
+			return false
+		case event == ajp.End:
+			return true
+		case !skip.mayContinue(took):
+			return false
+		case event == ajp.More:
+			k.makeRoom()
+			n, err := k.readBriefly(k.in[k.n:])
+			if n == 0 || err != nil {
+				return false
+			}
+			k.n += n
+		}
+	}
+}
+
 func (k *ajpTransport) relayBody() bool {
 	x := k.x
 	for k.dropped <= maxDiscardBytes {

@@ -43,7 +43,7 @@ func (a *attempt) logEnd(f *attemptError) {
 	if entry.Status != 0 && x.timing.firstByte >= 0 { // a discarded response has its time already
 		entry.Response = requestlog.Seconds(x.timing.firstByte)
 	}
-	if cause != nil {
+	if cause != nil && cause != errNoFile { // the status says that, and the attempt has not failed
 		entry.Error = cause.Error()
 	}
 }

@@ -155,7 +155,10 @@ func (p *Proxy) newExchange() *exchange {
 	x.response.x = x
 	x.pump.done = make(chan struct{}, 1)
 	x.gone = func() bool { return x.downstream.disconnected() || p.isAborting() }
-	x.goneWhileDialling = func() bool { x.attempt.target.health.SlowDial(x.attempt.dialStart); return x.gone() }
+	x.goneWhileDialling = func() bool {
+		x.attempt.target.health.SlowDial(x.attempt.dialStart)
+		return x.gone() || x.dispatch.isSearchOverdue()
+	}
 	x.pump.goRun = x.pump.run
 	x.slots.init(x)
 	x.reset()

@@ -24,7 +24,7 @@ type Inspection struct {
 	// Headers holds the parsed request headers, for the conditions of rules. Its dynamic type also has
 	// the method Facts() route.Request, which returns the request as routing sees it.
 	Headers route.Headers
-	x       *exchange // the inspected request, for ExplainWait
+	x       *exchange // the inspected request, for ExplainWait and ExplainSearch
 
 	// AuthClause lists the required authentications, for appending to the outcome. It can be empty.
 	AuthClause string
@@ -114,6 +114,7 @@ func (c *Config) newInspectedExchange(t *route.Table, facts *route.Request) *exc
 	x := &exchange{p: p, observed: new(observed), tuning: &p.cfg.Tuning, l: c.listenerAt(facts.Port)}
 	x.h1.x = x
 	x.body.x = x
+	x.dispatch.x = x
 	x.downstream = &x.h1
 	x.peer = &forwarded.Peer{Addr: facts.Client, Address: facts.Client.String(), Trusted: c.trusts(facts.Client), Secure: facts.HTTPS}
 	if facts.Certificate {

@@ -17,12 +17,15 @@ func (x *exchange) hostFor(u *upstream) string {
 }
 
 // upstreamTarget returns the request target for the worker. If d strips the session ID, it also
-// returns the Cookie headers without that ID.
+// returns the Cookie headers without that ID. A lender gets no cookies at all.
 func upstreamTarget(x *exchange, d *route.Decision) (target string, cookies []string) {
 	if !d.Strip {
 		return x.facts.Path.Target, nil
 	}
 	target, cookies = route.StripSession(&x.facts.Path, x.facts.Cookies, d.Policy)
+	if d.ToLender {
+		cookies = nil
+	}
 	if strings.HasPrefix(target, "//") { // removing the session ID from "/;jsessionid=1/x" leaves "//x"
 		target = "/" + strings.TrimLeft(target, "/")
 	}
@@ -43,12 +46,14 @@ func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 		}
 	}
 	switch f.ID {
-	case http1.Other, http1.Authorization, http1.UserAgent, http1.Referer, http1.ContentType, http1.Date:
+	case http1.Other, http1.UserAgent, http1.Referer, http1.ContentType, http1.Date:
 		return true
 	case http1.Host, http1.ContentLength, http1.TransferEncoding, http1.Connection, http1.KeepAlive,
 		http1.ProxyConnection, http1.ProxyAuthorization, http1.TE, http1.Trailer, http1.Upgrade, http1.HTTP2Settings,
 		http1.Expect, http1.Proxy, http1.XRequestID:
 		return false
+	case http1.Authorization:
+		return !x.attempt.decision.ToLender
 	case http1.Cookie:
 		return !strip
 	case http1.XForwardedFor, http1.XForwardedServer, http1.XForwardedHost, http1.XForwardedProto, http1.XForwardedPort:

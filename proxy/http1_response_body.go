@@ -51,6 +51,42 @@ func (t *http1Transport) discardBody() bool {
 	return false
 }
 
+func (t *http1Transport) skipBody() bool {
+	x := t.x
+	kind, length := t.framing()
+	if kind == http1.NoBody || kind == http1.UntilClose {
+		return kind == http1.NoBody
+	}
+	t.left = length
+	t.chunks.Reset(t.u.maxHeaderBytes)
+	for skip := beginSkip(); ; {
+		buffered := x.upstreamBuf[t.used:x.upstreamBufLen]
+		if kind == http1.ByLength {
+			took := min(t.left, int64(len(buffered)))
+			t.used += int(took)
+			t.left -= took
+			if t.left == 0 {
+				return true
+			}
+		} else {
+			_, took, done, err := t.chunks.Decode(buffered[:0], buffered)
+			t.used += took
+			if done || err != nil {
+				return err == nil
+			}
+		}
+		if t.used < x.upstreamBufLen || !skip.mayContinue(len(buffered)) {
+			return false
+		}
+		n, err := t.readBriefly(x.upstreamBuf)
+		if n == 0 || err != nil {
+			return false
+		}
+		t.used = 0
+		x.upstreamBufLen = n
+	}
+}
+
 // readAhead adds what else has arrived after a read that has filled a small buffer, so that one write to the
 // client can carry both. After an error, the next read fails too.
 func (t *http1Transport) readAhead() {

@@ -428,6 +428,19 @@ func (t *http2Transport) looksComplete() bool {
 
 func (t *http2Transport) discardBody() bool { return t.x.response.complete(nil) }
 
+// skipBody avoids resetting the stream, which would retire its connection.
+func (t *http2Transport) skipBody() bool {
+	for skip := beginSkip(); ; {
+		n, err := t.stream.TakeBody(t.x.upstreamBuf)
+		if err != nil || !skip.mayContinue(n) {
+			return err == io.EOF
+		}
+		if n == 0 && !t.stream.Wait(time.Now().Add(firstBodyBytesWait)) {
+			return false
+		}
+	}
+}
+
 func (t *http2Transport) finish(bool) (reusable bool, keepAlive int) {
 	if t.x.pump.stop(); t.isCall() {
 		t.finishCall()

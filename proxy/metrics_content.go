@@ -7,10 +7,11 @@ import (
 	"github.com/quorate/quorate/proxy/internal/compress"
 )
 
-// The metrics of static files and compression.
+// The metrics of static files, missing files and compression.
 var (
 	descFileResponses      = newDesc("file_responses_total", "Responses of rules that serve static files.", "code")
 	descUnusableRoots      = newDesc("file_roots_unusable", "Roots of rules that are missing or not allowed on this replica, up to 10.")
+	descFileSearches       = newDesc("file_searches_total", "Searches among other workers for a script, style sheet, font or image that one worker lacked.", "result")
 	descCompressed         = newDesc("compression_responses_total", "Responses that the replica compressed.", "encoding")
 	descCompressionSkipped = newDesc("compression_skipped_total", "Responses sent uncompressed because of a limit on memory, CPU time or delay, or because their path has many different bodies.")
 	descCompressionReused  = newDesc("compression_reused_total", "Responses whose body had been compressed before.")
@@ -24,6 +25,8 @@ func (p *Proxy) collectContentMetrics(ch chan<- prometheus.Metric) {
 	for class := 2; class < len(codes); class++ {
 		ch <- counts.Metric(countFileClass+class, descFileResponses, prometheus.CounterValue, codes[class])
 	}
+	ch <- counts.Metric(countFilesLent, descFileSearches, prometheus.CounterValue, "found")
+	ch <- counts.Metric(countFilesNotFound, descFileSearches, prometheus.CounterValue, "not_found")
 	ch <- prometheus.MustNewConstMetric(descUnusableRoots, prometheus.GaugeValue, float64(len(p.UnusableRoots())))
 	ch <- prometheus.MustNewConstMetric(descCacheMemory, prometheus.GaugeValue, float64(p.store.Used()))
 	send := func(d *prometheus.Desc, n *atomic.Int64, labels ...string) {

@@ -63,6 +63,7 @@ type Proxy struct {
 	observers    []observer
 	restrictions restrictionReports
 
+	searches      searchMemory
 	movedSessions sessionSet
 	ruleIDs       ruleIDCache
 

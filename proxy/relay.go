@@ -85,8 +85,9 @@ func closerOf(err error) string {
 
 // representationHeaders describe the body of a worker's response, so they are dropped with it. All
 // other headers stay, because the client needs those such as WWW-Authenticate and Retry-After.
-var representationHeaders = []string{"Content-Digest", "Content-Disposition", "Content-Encoding", "Content-Language",
-	"Content-Location", "Content-MD5", "Digest", "ETag", "Expires", "Last-Modified", "Repr-Digest"}
+var representationHeaders = []string{"CDN-Cache-Control", "Content-Digest", "Content-Disposition", "Content-Encoding",
+	"Content-Language", "Content-Location", "Content-MD5", "Digest", "ETag", "Expires", "Last-Modified", "Repr-Digest",
+	"Surrogate-Control"}
 
 // replaceWorkerError sends the response in x.resp with an error page instead of the worker's body.
 // Its result is that of transport.discardBody.

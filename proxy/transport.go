@@ -31,6 +31,9 @@ type transport interface {
 	relayBody() (complete bool)
 	// discardBody is like relayBody, for a response whose body quorate has replaced.
 	discardBody() (complete bool)
+	// skipBody consumes the body of a response of which the client gets nothing. It gives up after a pause of
+	// firstBodyBytesWait or at the limits of a bodySkip, and never parks the request.
+	skipBody() (complete bool)
 	// finish reports whether the connection can carry another request, and the worker's keep-alive
 	// timeout in seconds, or -1 if it announced none.
 	finish(complete bool) (reusable bool, keepAlive int)
@@ -41,6 +44,20 @@ type transport interface {
 	suspend()
 	// close ends the use of the transport, at any point.
 	close()
+}
+
+// A bodySkip holds the limits of one call of transport.skipBody.
+type bodySkip struct {
+	until time.Time
+	bytes int
+}
+
+func beginSkip() bodySkip { return bodySkip{until: time.Now().Add(minPollInterval)} }
+
+// mayContinue counts n more bytes, and reports whether reading on is still cheaper than a new connection.
+func (s *bodySkip) mayContinue(n int) bool {
+	s.bytes += n
+	return s.bytes <= maxDiscardBytes && time.Now().Before(s.until)
 }
 
 // A protocol describes what workers of one connector type speak.

@@ -33,6 +33,9 @@ func (h *Header) Covers(name string) bool {
 	return bytesconv.EqualFold(h.Name, name)
 }
 
+// Writes reports whether h sets, adds or edits a value, and does not just remove the header.
+func (h *Header) Writes() bool { return len(h.Lines)+len(h.edits) > 0 }
+
 // HasSubject reports whether a value of h contains $client_subject.
 func (h *Header) HasSubject() bool { return slices.ContainsFunc(h.Lines, ruletext.Text.HasSubject) }
 

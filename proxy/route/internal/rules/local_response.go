@@ -6,11 +6,10 @@ import (
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
-// The response headers that describe the requested content, by what they state about it.
+// The response headers that describe the requested content, by what they state about it. See also lifetime.go.
 var (
-	lifetimeHeaders = []string{"Cache-Control", "CDN-Cache-Control", "Expires", "Surrogate-Control"}
-	formatHeaders   = []string{"Content-Language", "Content-Type"}
-	bodyHeaders     = []string{"Content-Digest", "Content-Disposition", "Content-Encoding", "Content-Location",
+	formatHeaders = []string{"Content-Language", "Content-Type"}
+	bodyHeaders   = []string{"Content-Digest", "Content-Disposition", "Content-Encoding", "Content-Location",
 		"Content-MD5", "Digest", "ETag", "Last-Modified", "Repr-Digest"}
 )
 
@@ -23,7 +22,7 @@ func (m *Matched) DropContentChanges(status int) {
 		switch {
 		case m.respondsLocally() && slices.Contains(m.ruleForKey[keyAction].response, h):
 			return false
-		case isAnyHeader(h, lifetimeHeaders):
+		case isLifetime(h):
 			return status/100 != 3
 		case isAnyHeader(h, formatHeaders):
 			r, _ := m.findErrorPage(status)
@@ -31,11 +30,6 @@ func (m *Matched) DropContentChanges(status int) {
 		}
 		return isAnyHeader(h, bodyHeaders)
 	})
-}
-
-// DropLifetimeChanges removes the changes from m.Response that could make the response cacheable.
-func (m *Matched) DropLifetimeChanges() {
-	m.Response = slices.DeleteFunc(m.Response, func(h *rewrite.Header) bool { return isAnyHeader(h, lifetimeHeaders) })
 }
 
 func isAnyHeader(h *rewrite.Header, names []string) bool {

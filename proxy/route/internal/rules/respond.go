@@ -70,7 +70,7 @@ func (m *Matched) DropForeignChanges() {
 			return true
 		case slices.Contains(action.response, h):
 			return false
-		case isAnyHeader(h, lifetimeHeaders):
+		case isLifetime(h):
 			return action.fixed.Status >= 400
 		}
 		return isAnyHeader(h, bodyHeaders)

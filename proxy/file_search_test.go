@@ -1,0 +1,357 @@
+package proxy
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testenv"
+)
+
+const (
+	lacksFile   = "HTTP/1.1 404 Not Found\r\nContent-Length: 7\r\n\r\nmissing"
+	sessionOfA  = "Cookie: JSESSIONID=1.a"
+	scriptReply = "HTTP/1.1 200 OK\r\nSet-Cookie: JSESSIONID=2.b\r\nContent-Length: 6\r\n\r\nscript"
+)
+
+// serveVersion responds with the script to the paths that contain a text, and with 404 to others.
+func serveVersion(text string) func(net.Conn, *receivedRequest) bool {
+	return func(c net.Conn, q *receivedRequest) bool {
+		if strings.Contains(q.target(), text) {
+			return respondWith(scriptReply)(c, q)
+		}
+		return respondWith(lacksFile)(c, q)
+	}
+}
+
+// startVersions registers the workers a, b, c and so on. Each has the files whose names contain its version.
+func (r *rig) startVersions(versions ...string) (workers []*worker) {
+	for i, version := range versions {
+		workers = append(workers, startWorker(r.t, serveVersion(version)))
+		r.register(string(rune('a'+i)), workers[i])
+	}
+	return workers
+}
+
+func countRequests(workers []*worker) (n int) {
+	for _, w := range workers {
+		n += len(w.requests())
+	}
+	return n
+}
+
+// contextOf returns the context / of a worker.
+func (r *rig) contextOf(name string) *route.Context {
+	for d := range r.Table().Deployments() {
+		if d.Node.Route == name {
+			return d.Context
+		}
+	}
+	r.t.Fatalf("%s has no context", name)
+	return nil
+}
+
+func TestMissingFileComesFromAnotherVersionWithoutCredentials(t *testing.T) {
+	for _, isStatic := range []bool{false, true} {
+		r := startProxy(t, func(c *Config) { c.Upstream.Retry = Retry{Budget: 0} })
+		lender := startWorker(t, serveVersion("v2"))
+		r.register("a", startWorker(t, serveVersion("v1")), func(c *fsm.NodeConfig) { c.Fixed = isStatic })
+		r.register("b", lender, func(c *fsm.NodeConfig) { c.Fixed = isStatic })
+		r.setRules(fsm.Rule{RequestHeaders: fsm.HeaderChanges{Set: []fsm.Header{{Name: "X-Tenant", Value: "shop"}}}})
+
+		got := r.get("/v2.js;jsessionid=1.a?v=3", sessionOfA+"; theme=dark", "Authorization: Basic YTpi", "Range: bytes=0-", `If-None-Match: "x"`)
+		got.want(t, 200, "script")
+		if cookies := got.Header.Values("Set-Cookie"); cookies != nil {
+			t.Errorf("the client got the cookies %q", cookies)
+		}
+		q := lender.requests()[0]
+		saw := []string{q.target(), q.header("Cookie"), q.header("Authorization"), q.header("X-Tenant"), q.header("Range"), q.header("If-None-Match")}
+		if want := []string{"/v2.js?v=3", "", "", "shop", "bytes=0-", `"x"`}; !slices.Equal(saw, want) {
+			t.Errorf("the lender saw %q, want %q", saw, want)
+		}
+		testenv.Eventually(t, "nothing is in flight", func() bool { return r.stats.inFlight() == 0 })
+		if inFlight, ended := r.Table().Use("b", ""); inFlight != 0 || ended != 0 {
+			t.Errorf("a drain of the lender sees %d requests, and one that ended at %s", inFlight, ended)
+		}
+	}
+}
+
+func TestOnlyFilesOfPagesAreSearched(t *testing.T) {
+	r := startProxy(t, nil)
+	lender := r.startVersions("v1", "v2")[1]
+	r.get("/v2.html", sessionOfA).want(t, 404, "missing")
+	r.get("/v2.js", sessionOfA, "Sec-Fetch-Mode: navigate").want(t, 404, "missing")
+	r.get("/v2.js", sessionOfA, "Authorization: NTLM abcd").want(t, 404, "missing")
+	r.do("DELETE /v2.js HTTP/1.1\r\nHost: localhost\r\n"+sessionOfA+"\r\n\r\n").want(t, 404, "missing")
+	r.do("GET /v2.js HTTP/1.1\r\nHost: localhost\r\n"+sessionOfA+"\r\nContent-Length: 1\r\n\r\nx").want(t, 404, "missing")
+	if n := len(lender.requests()); n != 0 {
+		t.Errorf("the lender got %d requests", n)
+	}
+
+	r = startProxy(t, func(c *Config) { c.Upstream.Retry.Max = new(0) })
+	r.startVersions("v1", "v2")
+	r.get("/v2.js", sessionOfA).want(t, 404, "missing")
+}
+
+func TestNotFoundThatReplacesACookieReachesTheClient(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("a", startWorker(t, respondWith("HTTP/1.1 404 Not Found\r\nSet-Cookie: token=2\r\nContent-Length: 0\r\n\r\n")))
+	r.register("b", startWorker(t, serveVersion("v2")))
+	r.get("/v2.js", sessionOfA+"; token=1").want(t, 404, "")
+	r.get("/v2.js", sessionOfA).want(t, 200, "script")
+}
+
+func TestLenderMustRespondWithTheFile(t *testing.T) {
+	for response, want := range map[string]int{
+		"206 Partial Content\r\nContent-Range: bytes 0-0/9": 206,
+		"304 Not Modified":                     304,
+		"200 OK\r\nVary: Accept-Encoding":      200,
+		"200 OK\r\nContent-Type: text/HTML":    404,
+		"200 OK\r\nVary: Origin, Cookie":       404,
+		"302 Found\r\nLocation: /login":        404,
+		"401 Unauthorized":                     404,
+		"500 Internal Server Error":            404,
+		"200 OK\r\nContent-Length: not a size": 404,
+	} {
+		r := startProxy(t, nil)
+		r.startVersions("v1")
+		r.register("b", startWorker(t, respondWith("HTTP/1.1 "+response+"\r\nContent-Length: 0\r\n\r\n")))
+		if got := r.get("/v2.js", sessionOfA).StatusCode; got != want {
+			t.Errorf("%q: the client got %d, want %d", response, got, want)
+		}
+		if r.contextOf("b").HasJustFailed() {
+			t.Errorf("%q counts against the lender", response)
+		}
+	}
+}
+
+func TestBadRangeDoesNotHideAFileFromOthers(t *testing.T) {
+	r := startProxy(t, nil)
+	r.startVersions("v1")
+	r.register("b", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		if q.header("Range") != "" {
+			return respondWithStatus(416)(c, q)
+		}
+		return respondWith(scriptReply)(c, q)
+	}))
+	r.get("/v2.js", sessionOfA, "Range: bytes=99-").want(t, 404, "")
+	r.get("/v2.js", sessionOfA).want(t, 200, "script")
+}
+
+func TestSearchesReachEveryLenderAndRememberTheSupplier(t *testing.T) {
+	r := startProxy(t, nil)
+	workers := r.startVersions("v1", "v1", "v1", "v1", "v2", "v1", "v1", "v1", "v1") // e is the last in the order
+	r.get("/v2.js", sessionOfA).want(t, 404, "missing")
+	if n := countRequests(workers); n != 2+route.MaxLenders {
+		t.Errorf("the first search caused %d requests", n)
+	}
+	r.get("/v2.js", sessionOfA).want(t, 200, "script")
+	before := countRequests(workers)
+	r.get("/v2.css", sessionOfA).want(t, 200, "script")              // from the last supplier of a
+	r.get("/v2.js", "Cookie: JSESSIONID=1.b").want(t, 200, "script") // from the last supplier of this file
+	if n := countRequests(workers) - before; n != 4 {
+		t.Errorf("two later searches caused %d requests, want 4", n)
+	}
+}
+
+func TestFilesThatNobodyHasCauseLittleLoad(t *testing.T) {
+	for pattern, want := range map[string]int{"/dead.js?%d": 30 + 3, "/avatar/%d.png": 30 + 10*3} {
+		r := startProxy(t, nil)
+		workers := r.startVersions("v1", "v1", "v1")
+		for i := range 30 {
+			r.get(fmt.Sprintf(pattern, i), sessionOfA).want(t, 404, "missing")
+		}
+		if n := countRequests(workers); n != want {
+			t.Errorf("%s: the workers got %d requests, want %d", pattern, n, want)
+		}
+		r.register("d", startWorker(t, serveVersion("dead")))
+		r.get("/dead.js", sessionOfA).want(t, 200, "script")
+	}
+}
+
+func TestSearchMemoryForgetsOnlyCompleteSearches(t *testing.T) {
+	var m searchMemory
+	now := time.Now()
+	m.remember(1, 3, now)
+	later := now.Add(route.SearchPeriod)
+	got := []int{m.positionOf(1, 3, now), m.positionOf(1, 3, later), m.positionOf(1, 9, later), m.positionOf(1+uint64(len(m.slots)), 3, now)}
+	if want := []int{3, 0, 3, 0}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestFruitlessSearchTakesOneTurn(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("a", startWorker(t, serveOnlyRoot("a")))
+	r.register("b", startWorker(t, serveOnlyRoot("b")))
+	first := r.get("/").text
+	r.get("/gone.js").want(t, 404, "")
+	r.get("/").want(t, 200, first)
+}
+
+// serveOnlyRoot responds with the name to /, and with 404 to other paths.
+func serveOnlyRoot(name string) func(net.Conn, *receivedRequest) bool {
+	return func(c net.Conn, q *receivedRequest) bool {
+		if q.target() == "/" {
+			return respondWithName(name)(c, q)
+		}
+		return respondWith(lacksFile)(c, q)
+	}
+}
+
+func TestSilentLendersShareOneTimeLimit(t *testing.T) {
+	r := startProxy(t, nil)
+	r.startVersions("v1")
+	isSilent := func(net.Conn, *receivedRequest) bool { return true }
+	lenders := []*worker{startWorker(t, isSilent), startWorker(t, isSilent)}
+	r.register("b", lenders[0])
+	r.register("c", lenders[1])
+	r.get("/v2.js", sessionOfA).want(t, 404, "missing")
+	if n := countRequests(lenders); n != 1 {
+		t.Errorf("%d lenders were asked, want 1", n)
+	}
+}
+
+func TestLentBodyMayOutlastTheSearch(t *testing.T) {
+	testenv.SkipIfShort(t)
+	r := startProxy(t, nil)
+	r.startVersions("v1")
+	r.register("b", startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
+		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nscr")
+		c.SetReadDeadline(time.Now().Add(maxSearchTime + maxPollInterval))
+		c.Read(make([]byte, 1)) // returns early if the proxy gives up
+		io.WriteString(c, "ipt")
+		return false
+	}))
+	r.get("/v2.js", sessionOfA).want(t, 200, "script")
+}
+
+func TestFullLenderIsSkipped(t *testing.T) {
+	r := runWithPoolLimit(t, 1, patience)
+	startGatedWorker(t, r, "b").occupy()
+	r.startVersions("v1")
+	r.get("/v2.js", sessionOfA).want(t, 404, "missing")
+}
+
+func TestDiscardedResponseKeepsItsHTTP1Connection(t *testing.T) {
+	long := strings.Repeat("x", 2*bufferSize)
+	for _, c := range []struct {
+		rest        string
+		connections int
+	}{
+		{"Content-Length: 0\r\n\r\n", 1},
+		{fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(long), long), 1},
+		{fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(long), long), 1},
+		{"Content-Length: 9\r\n\r\nstalls", 3},
+		{"Content-Length: 1\r\n\r\ntoo long", 3},
+	} {
+		r := startProxy(t, nil)
+		own := startWorker(t, respondWith("HTTP/1.1 404 Not Found\r\nKeep-Alive: timeout=60\r\n"+c.rest))
+		r.register("a", own)
+		r.register("b", startWorker(t, serveVersion("v2")))
+		for range 3 {
+			r.get("/v2.js", sessionOfA).want(t, 200, "script")
+		}
+		if n := own.connections(); n != c.connections {
+			t.Errorf("%.30q: %d connections, want %d", c.rest, n, c.connections)
+		}
+	}
+}
+
+func TestFileIsLentOverAJP(t *testing.T) {
+	r := startProxy(t, nil)
+	page := ajptest.Body(strings.Repeat("x", 8000))
+	own := startAJP(t, ajpRespondWith(ajptest.Head(404), page+page+page, ajptest.End))
+	lender := startAJP(t, ajpRespondWith(ajptest.Head(200, "Set-Cookie", "JSESSIONID=2.b"), ajptest.Body("script"), ajptest.End))
+	r.register("a", own.worker, isAJP)
+	r.register("b", lender.worker, isAJP)
+	for range 3 {
+		got := r.get("/v2.js", sessionOfA, "Authorization: Basic YTpi")
+		got.want(t, 200, "script")
+		q := lender.requests()[0]
+		if leaked := got.Header.Get("Set-Cookie") + q.Header("Cookie") + q.Header("Authorization"); leaked != "" {
+			t.Errorf("%q was passed on", leaked)
+		}
+	}
+	if n := own.connections(); n != 1 {
+		t.Errorf("the worker that lacks the file got %d connections", n)
+	}
+}
+
+func TestFileIsLentOverHTTP2(t *testing.T) {
+	r := startProxy(t, nil)
+	var connections sync.Map // without that of the health check
+	r.startH2Worker("a", func(w http.ResponseWriter, q *http.Request) {
+		connections.Store(q.RemoteAddr, true)
+		http.NotFound(w, q)
+	})
+	r.startH2Worker("b", func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("Set-Cookie", "JSESSIONID=2.b")
+		fmt.Fprintf(w, "script for %q", q.Header.Get("Cookie")+q.Header.Get("Authorization"))
+	})
+	r.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
+	testenv.Eventually(t, "the lender passes its check", func() bool { return !r.contextOf("b").AwaitsCheck() })
+	for range 3 {
+		got := r.get("/v2.js", sessionOfA, "Authorization: Basic YTpi")
+		got.want(t, 200, `script for ""`)
+		if cookie := got.Header.Get("Set-Cookie"); cookie != "" {
+			t.Errorf("the client got %q", cookie)
+		}
+	}
+	n := 0
+	for range connections.Range {
+		n++
+	}
+	if n != 1 {
+		t.Errorf("the worker that lacks the file got %d connections", n)
+	}
+}
+
+func TestBorrowedFilesCountAgainstAVersionOnlyIfItHasNone(t *testing.T) {
+	r := startProxy(t, nil)
+	r.startVersions("v1", "v2")
+	counted := func() int64 {
+		testenv.Eventually(t, "nothing is in flight", func() bool { return r.stats.inFlight() == 0 })
+		others, _ := r.contextOf("a").TakeOutcomes()
+		return int64(others.Requests)
+	}
+	for range 50 {
+		r.get("/v2.js", sessionOfA).want(t, 200, "script")
+	}
+	if r.contextOf("a").LacksAllFiles(route.Image) || counted() != 0 {
+		t.Error("the first loans count")
+	}
+	r.get("/v1.png", sessionOfA)
+	if !r.contextOf("a").LacksAllFiles(route.Script) {
+		t.Error("an image of its own excuses the lack of all scripts")
+	}
+	r.get("/v1.js", sessionOfA)
+	if r.contextOf("a").LacksAllFiles(route.Script) {
+		t.Error("a script of its own does not count")
+	}
+}
+
+func TestExplainSearchNamesTheLenders(t *testing.T) {
+	r := startProxy(t, nil)
+	r.startVersions("v1", "v1", "v2")
+	for target, want := range map[string]string{
+		"/v2.js?v=3": "if a responds with 404, the file is requested without cookies from c, b",
+		"/v2.html":   "",
+	} {
+		in := r.Settings().Inspect(r.Table(), route.Request{Method: "GET"}, "localhost", target, []string{sessionOfA})
+		facts := in.Headers.(inspectedRequest).Facts()
+		d := route.Decide(r.Table(), &facts)
+		if got := in.ExplainSearch(r.Table(), &d); got != want {
+			t.Errorf("%s: got %q, want %q", target, got, want)
+		}
+	}
+}
