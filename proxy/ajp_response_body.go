@@ -42,12 +42,13 @@ func (k *ajpTransport) skipBody() bool {
 	for skip := beginSkip(); ; {
 		event, _, _, took, err := k.stream.Next(k.in[k.at:k.n])
 		k.at += took
+		skip.bytes += took
 		switch {
 		case err != nil, event == ajp.Ask:
 			return false
 		case event == ajp.End:
 			return true
-		case !skip.mayContinue(took):
+		case !skip.mayContinue():
 			return false
 		case event == ajp.More:
 			k.makeRoom()

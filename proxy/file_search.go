@@ -34,7 +34,8 @@ const maxSearchTime = 2 * time.Second
 
 // beginSearch is called after the worker of d has responded with 404. It reports whether there is a lender to ask.
 func (s *dispatch) beginSearch(d *route.Decision, kind route.FileKind) bool {
-	x, now := s.x, time.Now()
+	x := s.x
+	now := time.Now()
 	limit := d.Context.LendersAllowed(kind, now.UnixNano())
 	if limit == 0 {
 		return false
@@ -76,7 +77,8 @@ func (f *fileSearch) nextLender() *route.Node {
 func (s *dispatch) selectLender(d *route.Decision) bool {
 	x, f := s.x, s.search
 	for !f.isOver {
-		n, now := f.nextLender(), time.Now()
+		n := f.nextLender()
+		now := time.Now()
 		if n == nil || f.left == 0 || !now.Before(f.deadline) {
 			f.isOver = true
 			f.borrower.Context.NoteFruitlessSearch(f.kind, now.UnixNano())
@@ -85,7 +87,8 @@ func (s *dispatch) selectLender(d *route.Decision) bool {
 			break
 		}
 		f.asked = append(f.asked, n)
-		if s.reserveLender(d, n) {
+		isReserved := s.reserveLender(d, n)
+		if isReserved {
 			f.left--
 			x.timing.deadline = f.deadline
 			return true

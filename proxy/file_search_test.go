@@ -161,6 +161,12 @@ func TestSearchesReachEveryLenderAndRememberTheSupplier(t *testing.T) {
 	if n := countRequests(workers) - before; n != 4 {
 		t.Errorf("two later searches caused %d requests, want 4", n)
 	}
+	series := gatherSeries(t, r.Proxy)
+	for name, want := range map[string]float64{"quorate_file_searches_total{result=found}": 3, "quorate_file_searches_total{result=not_found}": 1} {
+		if series[name] != want {
+			t.Errorf("%s is %v, want %v", name, series[name], want)
+		}
+	}
 }
 
 func TestFilesThatNobodyHasCauseLittleLoad(t *testing.T) {
@@ -329,6 +335,10 @@ func TestBorrowedFilesCountAgainstAVersionOnlyIfItHasNone(t *testing.T) {
 	}
 	if r.contextOf("a").LacksAllFiles(route.Image) || counted() != 0 {
 		t.Error("the first loans count")
+	}
+	r.get("/v2.js", sessionOfA).want(t, 200, "script")
+	if counted() != 1 {
+		t.Error("the 404 of a worker without any script does not count")
 	}
 	r.get("/v1.png", sessionOfA)
 	if !r.contextOf("a").LacksAllFiles(route.Script) {

@@ -75,7 +75,8 @@ func (t *http1Transport) skipBody() bool {
 				return err == nil
 			}
 		}
-		if t.used < x.upstreamBufLen || !skip.mayContinue(len(buffered)) {
+		skip.bytes += len(buffered)
+		if t.used < x.upstreamBufLen || !skip.mayContinue() {
 			return false
 		}
 		n, err := t.readBriefly(x.upstreamBuf)

@@ -432,10 +432,12 @@ func (t *http2Transport) discardBody() bool { return t.x.response.complete(nil) 
 func (t *http2Transport) skipBody() bool {
 	for skip := beginSkip(); ; {
 		n, err := t.stream.TakeBody(t.x.upstreamBuf)
-		if err != nil || !skip.mayContinue(n) {
+		skip.bytes += n
+		if err != nil || !skip.mayContinue() {
 			return err == io.EOF
 		}
-		if n == 0 && !t.stream.Wait(time.Now().Add(firstBodyBytesWait)) {
+		hasMore := n > 0 || t.stream.Wait(time.Now().Add(firstBodyBytesWait))
+		if !hasMore {
 			return false
 		}
 	}

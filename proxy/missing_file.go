@@ -19,15 +19,19 @@ var (
 	errLateLender = errors.New("no response within the 2s of the search for the file")
 )
 
-// lacksFile reports whether to discard the response in x.resp, and to ask a lender instead.
-func (a *attempt) lacksFile() bool {
+// checkForMissingFile begins a search if the response in x.resp calls for one. It reports whether to discard that
+// response, because a search has begun or goes on.
+func (a *attempt) checkForMissingFile() (mustDiscard bool) {
 	x, d := a.x, &a.decision
 	switch {
 	case d.ToLender:
 		return !x.isLoanAcceptable()
 	case x.resp.Status == http.StatusNotFound:
 		kind := x.dispatch.borrowableKind(d)
-		return kind != route.NoFile && x.dispatch.search == nil && !x.replacesClientCookie() && x.dispatch.beginSearch(d, kind)
+		if kind == route.NoFile || x.dispatch.search != nil || x.replacesClientCookie() {
+			return false
+		}
+		return x.dispatch.beginSearch(d, kind)
 	case d.Context.HasBorrowed() && x.hasFile():
 		d.Context.NoteOwnFile(route.FileKindOf(x.facts.Path.Match))
 	}

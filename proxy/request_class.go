@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/worker/outcome"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // class returns what the request's outcome shows about its application.
@@ -22,14 +23,9 @@ func (x *exchange) class() outcome.Class {
 // isPage reports whether the request is for a page or an API call of an HTTP application.
 func (x *exchange) isPage() bool { return !x.facts.IsTCP() && x.class() == outcome.Primary }
 
-// isAssetPath reports whether a path names a style sheet, a script, an image or a font.
+// isAssetPath reports whether a path names a style sheet, a script, its source map, an image or a font.
 func isAssetPath(path string) bool {
-	end := path[max(0, len(path)-len(".woff2")):]
-	switch _, extension, _ := strings.CutLast(end, "."); extension {
-	case "css", "js", "mjs", "map", "png", "jpg", "jpeg", "gif", "svg", "ico", "webp", "avif", "woff", "woff2", "ttf":
-		return true
-	}
-	return false
+	return route.FileKindOf(path) != route.NoFile || strings.HasSuffix(path, ".map")
 }
 
 // isMonitor reports whether a program asks for the target of the application's health check. Its path can

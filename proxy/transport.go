@@ -49,14 +49,13 @@ type transport interface {
 // A bodySkip holds the limits of one call of transport.skipBody.
 type bodySkip struct {
 	until time.Time
-	bytes int
+	bytes int // skipped so far
 }
 
 func beginSkip() bodySkip { return bodySkip{until: time.Now().Add(minPollInterval)} }
 
-// mayContinue counts n more bytes, and reports whether reading on is still cheaper than a new connection.
-func (s *bodySkip) mayContinue(n int) bool {
-	s.bytes += n
+// mayContinue reports whether reading on is still cheaper than a new connection.
+func (s *bodySkip) mayContinue() bool {
 	return s.bytes <= maxDiscardBytes && time.Now().Before(s.until)
 }
 

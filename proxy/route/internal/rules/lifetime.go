@@ -24,7 +24,10 @@ func isLifetime(h *rewrite.Header) bool {
 // DropLifetimeChanges removes the changes from m.Response that could make the response cacheable.
 func (m *Matched) DropLifetimeChanges() { m.Response = slices.DeleteFunc(m.Response, isLifetime) }
 
-var noStore, expired = literalText("no-store"), literalText("0")
+var (
+	noStore = literalText("no-store")
+	expired = literalText("0")
+)
 
 func literalText(s string) []ruletext.Text {
 	text, _ := ruletext.Patterns{}.ParseValue(s)
