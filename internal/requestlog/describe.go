@@ -23,6 +23,10 @@ func (r *Request) Cause() string {
 		return "the client disconnected before the response"
 	case r.Error != "":
 		return r.Error
+	case r.lacksFile() && r.Status < 400:
+		return r.Worker + " supplied a file that " + r.Attempts[r.discardedAttempt()].Worker + " lacks"
+	case r.lacksFile() && r.Status == 404:
+		return "no other worker supplied the file"
 	case failedAttempt >= 0:
 		return "retried after " + r.Attempts[failedAttempt].Target() + " failed: " + r.Attempts[failedAttempt].Error
 	case r.Kind == outcome.Vanished:
@@ -39,6 +43,15 @@ func (r *Request) Cause() string {
 		return "waited " + r.Queued.String() + " for a worker"
 	}
 	return ""
+}
+
+// lacksFile reports whether a worker's 404 has made the replica ask other workers for the file.
+func (r *Request) lacksFile() bool { return r.discardedAttempt() >= 0 }
+
+// discardedAttempt returns the index of the first 404 of a worker after which the request went on, or -1.
+func (r *Request) discardedAttempt() int {
+	earlier := r.Attempts[:max(0, len(r.Attempts)-1)]
+	return slices.IndexFunc(earlier, func(a Attempt) bool { return a.Worker != "" && a.Status == 404 && !hasError(a) })
 }
 
 // Outcome describes how the request ended, or what it is waiting for.

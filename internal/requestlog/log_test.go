@@ -260,6 +260,7 @@ func TestSearchByOutcome(t *testing.T) {
 
 func TestOutcomeDecidesClassAndCause(t *testing.T) {
 	reset := Attempt{Worker: "w1", Error: "reset"}
+	missing := Attempt{Worker: "w1", Status: 404}
 	for _, c := range []struct {
 		request Request
 		class   class
@@ -271,6 +272,9 @@ func TestOutcomeDecidesClassAndCause(t *testing.T) {
 		{Request{Status: 503, Kind: outcome.Maintenance, ClosedBy: "quorate"}, refused, ""},
 		{Request{Status: 200, Kind: outcome.Served, Attempts: []Attempt{{}, {}}}, succeeded, ""},
 		{Request{Status: 200, Kind: outcome.Served, Attempts: []Attempt{reset, {}}}, failed, "retried after " + reset.Target() + " failed: reset"},
+		{Request{Status: 200, Kind: outcome.Served, Worker: "w2", Attempts: []Attempt{missing, {}}}, succeeded, "w2 supplied a file that w1 lacks"},
+		{Request{Status: 404, Kind: outcome.ClientError, Context: "/", Attempts: []Attempt{missing, missing}}, refused, "no other worker supplied the file"},
+		{Request{Status: 404, Kind: outcome.ClientError, Context: "/", Attempts: []Attempt{missing}}, refused, ""},
 	} {
 		if class, cause := classOf(&c.request), c.request.Cause(); class != c.class || cause != c.cause {
 			t.Errorf("%+v: class %d, cause %q", c, class, cause)

@@ -109,6 +109,9 @@ func Explain(t *route.Table, index uint64, now time.Time, q api.WhyRequest, sett
 	if wait.Detail != "" {
 		why.Steps = append(why.Steps, api.Step{Step: "wait", Detail: wait.Detail})
 	}
+	if search := in.ExplainSearch(t, &x.Decision); search != "" {
+		why.Steps = append(why.Steps, api.Step{Step: "missing", Detail: search})
+	}
 	if n := x.Decision.Node; wait.Waits && (n == nil || !n.Suspect()) {
 		answer += ", unless a worker returns in time"
 	}

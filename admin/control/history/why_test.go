@@ -2,6 +2,7 @@ package history
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,6 +44,26 @@ func TestExplainReportsUnhealthyWorker(t *testing.T) {
 	why := unobserved(proxy.TableOf(state)).Explain(api.WhyRequest{Path: "/nothing"}, &proxy.Config{})
 	if got := why.Steps[len(why.Steps)-1].Detail; !strings.HasPrefix(got, "404") || len(why.Steps) != 3 {
 		t.Errorf("%+v", why.Steps)
+	}
+}
+
+func TestExplainNamesTheWorkersForAMissingFile(t *testing.T) {
+	commands := []fsm.Command{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}}
+	for i, name := range []fsm.JVMRoute{"w1", "w2"} {
+		commands = append(commands,
+			fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: name, Config: &fsm.NodeConfig{Type: "http", Host: "10.0.1.21", Port: 8080 + i, MaxAttempts: 1}},
+			fsm.Command{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: name, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}},
+			fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: name, Load: 100})
+	}
+	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1000, Commands: commands})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]bool{"/shop/app.js": true, "/shop/page": false} {
+		why := unobserved(proxy.TableOf(state)).Explain(api.WhyRequest{Path: path}, &proxy.Config{})
+		if got := slices.ContainsFunc(why.Steps, func(s api.Step) bool { return s.Step == "missing" }); got != want {
+			t.Errorf("%s: %+v", path, why.Steps)
+		}
 	}
 }
 
