@@ -282,8 +282,8 @@ func unknownOutcome(d *source.Directive) outcome {
 	for _, family := range [][2]string{
 		{"rewrite", "quorate has no rewrite maps"},
 		{"cache", "quorate does not cache responses"},
-		{"expires", "let the application set its cache lifetimes, as with Tomcat's ExpiresFilter, because a rule would also put them on its errors: " +
-			"set Cache-Control with response_headers only in a rule with action: files"},
+		{"expires", "set Cache-Control with response_headers in a rule for the paths, " +
+			"or let the application set its cache lifetimes, as with Tomcat's ExpiresFilter"},
 		{"substitute", "quorate does not modify request or response bodies"},
 		{"ssl", "quorate has no such TLS setting"},
 		{"md", "shared.acme has no such setting"},
