@@ -105,6 +105,9 @@ const (
 	// the listener's application. o.Worker is the worker that responded, and must be among the space-separated names
 	// in o.Want. The outcome is OK if all data has returned, and o.Saw is Altered if any has changed.
 	Connection Kind = "connection"
+	// Script is a request to the replica o.Via for a script that only one worker has. o.What is the path of the application.
+	// o.Want is that worker, or empty if the script must stay hidden. o.Saw is Altered if the content has changed.
+	Script Kind = "script"
 	// Stray records that the TCP worker o.Who received the bytes in o.Saw, which no TCP client sends.
 	Stray Kind = "stray"
 	// Alarms is a status of the replica o.Via. o.Failing and o.Unavailable list the applications for
@@ -159,7 +162,7 @@ const Frozen = "frozen"
 // worker must receive no new sessions.
 const Detected = "detected"
 
-// Altered is the value of Operation.Saw that marks a Connection operation whose data has changed on its way.
+// Altered is the value of Operation.Saw that marks a Connection or Script operation whose data has changed on its way.
 const Altered = "altered"
 
 // AllDown is the value of Operation.Note that marks a Holders operation in which no replica was
@@ -237,7 +240,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, DeclaredSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Connection, Stray, Alarms, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, DeclaredSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Connection, Script, Stray, Alarms, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

@@ -60,10 +60,11 @@ type requestKind struct {
 }
 
 var requestKinds = []requestKind{
-	{percent: 37, method: http.MethodGet, page: "/"},
+	{percent: 35, method: http.MethodGet, page: "/"},
 	{percent: 17, method: http.MethodPost, page: "/echo"},
 	{percent: 2, method: http.MethodPost, page: "/order"},
 	{percent: 2, method: http.MethodGet, page: "/text"},
+	{percent: 2, method: http.MethodGet, page: "/" + commonScript},
 	{percent: 5, method: http.MethodGet, page: "/slow?for=300ms"},
 	{percent: 4, method: http.MethodGet, page: "/?do=stream&for=200ms"},
 	{percent: 4, method: http.MethodGet, page: "/slow?for=1s", abortAfter: 50 * time.Millisecond},
@@ -223,7 +224,7 @@ func (hc *httpClient) doRequest(r *localcluster.Replica, w request, id string) h
 		o.Outcome, o.Note = history.Refused, fmt.Sprint(resp.StatusCode, " ", strings.Join(strings.Fields(text), " "))
 	case w.isCall && resp.Trailer.Get("Grpc-Status") != "0":
 		o.Outcome, o.Note = history.Refused, "grpc-status "+cmp.Or(resp.Header.Get("Grpc-Status"), resp.Trailer.Get("Grpc-Status"))+" "+resp.Header.Get("Grpc-Message")
-	case w.page == "/text" && text != pageText:
+	case w.page == "/text" && text != pageText, w.page == "/"+commonScript && text != scriptText(commonScript):
 		o.Outcome, o.Note = history.Refused, fmt.Sprintf("the body of %d bytes is not the one that the worker sent", len(text))
 	}
 	return o

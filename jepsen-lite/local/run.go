@@ -253,6 +253,9 @@ func (l *localRunner) startWorkload(ctx context.Context) {
 	if l.features.Has(feature.ExpectedFailures) {
 		l.workload.Go(func() { l.runExemptClient(ctx) })
 	}
+	if l.features.Has(feature.MissingFiles) {
+		l.workload.Go(func() { l.runScriptClient(ctx) })
+	}
 	if l.features.Has(feature.DeclaredSites) {
 		l.workload.Go(func() { l.visitDeclaredSites(ctx) })
 	}

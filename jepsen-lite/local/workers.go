@@ -220,6 +220,7 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 //	ready   the health page
 //	order   redirects after orderTime, as a form does
 //	text    returns text that is worth compressing
+//	*.js    see serveScript
 //
 // Every version serves styleSheet and fails feature.ExemptPath. It also adds the status to the
 // response to a gRPC call.
@@ -257,6 +258,8 @@ func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
 	case page == "text":
 		rw.Header().Set("Content-Type", "text/plain")
 		io.WriteString(rw, pageText)
+	case path.Ext(page) == ".js":
+		w.serveScript(rw, r, page)
 	default:
 		return false
 	}

@@ -38,6 +38,7 @@ const (
 	Responses           = "responses"
 	TCP                 = "tcp"
 	Databases           = "databases"
+	MissingFiles        = "missing-files"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -136,6 +137,7 @@ var All = []Feature{
 	{Name: Responses, Text: "rules send a fixed response, put captures into headers and leave requests out of the access log", configure: addResponses},
 	{Name: TCP, Text: "TCP listeners forward connections to balancers that also have HTTP workers or declared sites", configure: addTCPWorkers},
 	{Name: Databases, Text: "a TCP listener follows the one of two workers that passes a health check", configure: addDatabases},
+	{Name: MissingFiles, Text: "a client requests scripts that only one worker has, with the session of another"},
 }
 
 // HasChecks reports whether any application has a health check.
