@@ -46,6 +46,8 @@ var deploymentEvents = []event{
 		isOnlyQuorate: true, prepare: withTwoWorkers, happen: (*shop).rollBackCanary, goals: keepsSessions},
 	{name: "roll", title: "`quorate workers roll` restarts two Tomcats",
 		isOnlyQuorate: true, prepare: withShortSessions, happen: (*shop).roll, goals: unnoticed},
+	{name: "renamed-script", title: "Three Tomcats restart in turn with a version that renames the page's script",
+		prepare: withScripts, happen: (*shop).restartWithRenamedScript, goals: unnoticed},
 }
 
 func withSlowReload(s *shop) {

@@ -128,6 +128,10 @@ func (c *column) startTraffic(s *shop) {
 			client.Send(post)
 		}
 	}
+	if s.loadsScripts {
+		visitors.Rate = pageLoadsPerSecond
+		visitors.Visit = s.loadPageAndScript
+	}
 	c.visitorLoad = loadgen.Start(s.t, visitors)
 	if s.hasOnlyVisitors {
 		return

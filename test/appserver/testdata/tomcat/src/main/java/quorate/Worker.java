@@ -44,6 +44,7 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
  * The property virtualHosts, such as a.example,www.a.example;b.example, adds hosts that have a root context.
  * Each response then names its host and context in X-Application.
+ * The property script names the only script of each application, which its page /script-name prints.
  * The property brokenPage names a page of each application, such as /session, that responds with 500.
  * The properties ping, maxAttempts, balancer and proxyURL set the mod_cluster settings of the same names.
  * The property registrationDelay is the time in ms between opening the connector and registering.
@@ -318,6 +319,15 @@ public final class Worker {
                 int visits = session.getAttribute("visits") instanceof Integer earlier ? earlier + 1 : 1;
                 session.setAttribute("visits", visits);
                 response.getWriter().print(System.getProperty("release") + " " + visits);
+            } else if (path.equals("/script-name")) {
+                response.getWriter().print(System.getProperty("script"));
+            } else if (path.endsWith(".js") && System.getProperty("script") != null) {
+                if (path.equals("/" + System.getProperty("script"))) {
+                    response.setContentType("text/javascript");
+                    response.getWriter().print("// " + System.getProperty("script"));
+                } else {
+                    response.sendError(404);
+                }
             } else if (path.startsWith("/slow")) {
                 try {
                     TimeUnit.MILLISECONDS.sleep(Long.parseLong(request.getParameter("ms")));
