@@ -17,7 +17,7 @@ func TestManualStepsGiveTheirReason(t *testing.T) {
 		mount + "JkEnvVar API_TOKEN a":        attribute,
 		mount + "JkEnvVar ZONE eu":            "JkEnvVar ~ shared.rules",
 		"ProxyRequests On":                    "ProxyRequests ! : quorate is not a forward proxy",
-		"ExpiresDefault A3600":                "only in a rule with action: files",
+		"ExpiresDefault A3600":                "set Cache-Control with response_headers",
 		"ShibRequestSetting requireSession 1": "Keycloak as its broker for SAML, Kerberos or LDAP",
 		"<Location /a>\nAuthType Kerberos\nRequire valid-user\n</Location>": "Keycloak as its broker for SAML, Kerberos or LDAP",
 	} {
