@@ -41,7 +41,7 @@ type outcome struct {
 
 // commit takes a change through all steps: the caller's permission, the checks, and the Raft log.
 func (c *Call) commit(change *whatif.Change) (done outcome, err error) {
-	if err := c.checkScope(change.Commands); err != nil {
+	if err := c.checkScope(c.state, change.Commands); err != nil {
 		return done, err
 	}
 	c.sign(change.Commands)

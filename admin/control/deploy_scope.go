@@ -13,14 +13,14 @@ import (
 // This file limits the deploy role to its balancer. The router admits that role only to the changes that declare
 // AdmitsDeploy, and Call.commit passes every command to checkScope.
 //
-// The checks read the state that a quorum confirmed when the request arrived.
+// The checks run when the request arrives, and again on the confirmed state just before its commands are proposed.
 
 // checkScope returns an error if the caller has the deploy role, and a command is not within its balancer.
-func (c *Call) checkScope(commands []fsm.Command) error {
+func (c *Call) checkScope(st *fsm.State, commands []fsm.Command) error {
 	if c.by.Role != api.RoleDeploy {
 		return nil
 	}
-	scope := deployScope{state: c.state, balancer: c.by.Balancer, fileTokens: c.by.TeamTokens}
+	scope := deployScope{state: st, balancer: c.by.Balancer, fileTokens: c.by.TeamTokens}
 	for i := range commands {
 		if why := scope.checkCommand(&commands[i]); why != "" {
 			limit := fmt.Sprintf("token %s can change only the balancer %s", c.by.Name, c.by.Balancer)

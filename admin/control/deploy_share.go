@@ -14,6 +14,9 @@ func (c *Call) checkShare(commands []fsm.Command) error {
 	if err != nil {
 		return err
 	}
+	if err := c.checkScope(before, commands); err != nil { // an operator can have set a hold during the wait for deployMu
+		return err
+	}
 	was := before.Usages(c.by.Balancer)
 	for i, u := range before.PreviewAll(commands).Usages(c.by.Balancer) {
 		share := (u.Limit - u.Others + 1) / 2

@@ -88,6 +88,23 @@ func TestPathAloneSparesAllAliasesIfTheyAreIgnored(t *testing.T) {
 	f.wantHeld("at first", map[string]bool{"shop.example": true, "localhost": false, "z.example": false})
 }
 
+func TestPathAloneSparesOtherSitesThatRulesPublish(t *testing.T) {
+	f := newHoldFixture(t)
+	f.Cluster.EditSettings(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{
+			{Hosts: []string{"outlet.example"}, Action: "route", Balancer: "shop"},
+			{Hosts: []string{"blog.example", "*.blogs.example"}, Action: "route", Balancer: "blog"},
+		}
+	})
+	f.Cluster.AddWorker(t, "shop-1", "shop", "localhost", "/cart")
+	f.Cluster.AddWorker(t, "blog-1", "blog", "localhost", "/")
+	f.change("hold", `, "all_names": true`).WantStatus(200)
+	want := map[string]bool{"outlet.example": true, "blog.example": false, "a.blogs.example": false}
+	f.wantHeld("at first", want)
+	f.stop("shop-1")
+	f.wantHeld("without its worker", want)
+}
+
 func TestSparedSiteIsHeldWhileItHasThePath(t *testing.T) {
 	f := newHoldFixture(t, siteOf("shop"), siteOf("other"))
 	f.Cluster.AddWorker(t, "shop-1", "shop", "localhost", "/cart")

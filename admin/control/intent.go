@@ -73,7 +73,7 @@ func (c *Call) planIntent(route fsm.JVMRoute, op fsm.Op, q *api.IntentRequest) (
 	}
 	commands := c.intentCommands(c.state, route, op, q)
 	if route == "" {
-		if err := cmp.Or(c.checkScope(commands), checkOneApplication(c.state, op, q)); err != nil {
+		if err := cmp.Or(c.checkScope(c.state, commands), checkOneApplication(c.state, op, q)); err != nil {
 			return nil, err
 		}
 	}

@@ -13,7 +13,8 @@ func Encloses[P ~string](outer, inner P) bool {
 }
 
 // NamesOfOthers returns the sorted host names under which a path belongs to another application: those of the declared
-// sites that lack it, and those under which a worker has a context above it. fsm.AnyName stands for the unlisted names.
+// sites that lack it, those that a rule sends to a balancer that lacks it, and those under which a worker has a context above
+// it. fsm.AnyName stands for the unlisted names.
 // The result is nil if it is unknown which site has the path.
 func NamesOfOthers(s *fsm.State, path fsm.Path) (names []string) {
 	if len(SitesAt(s, path)) == 0 {
@@ -23,6 +24,11 @@ func NamesOfOthers(s *fsm.State, path fsm.Path) (names []string) {
 	for _, site := range s.Settings().Sites {
 		if !slices.ContainsFunc(site.Hosts, func(host string) bool { return own[host] }) {
 			names = append(names, site.Hosts...)
+		}
+	}
+	for _, r := range s.Settings().Rules {
+		if selectsBalancerByHost(r) {
+			names = append(names, fsm.ListedNames(r.Hosts)...)
 		}
 	}
 	enclosesPath := func(c fsm.Context) bool { return Encloses(c.Path, path) }
@@ -52,6 +58,11 @@ func namesWith(s *fsm.State, path fsm.Path) (isOwn map[string]bool, allAliases b
 		}
 	}
 	for _, d := range recentAt(s, path) {
+		for _, r := range s.Settings().Rules {
+			if r.Balancer != "" && strings.EqualFold(r.Balancer, d.balancer) {
+				names = append(names, fsm.ListedNames(r.Hosts)...)
+			}
+		}
 		if d.predatesSites(s) {
 			addSitesOf(d.balancer)
 			continue

@@ -26,7 +26,20 @@ func (h *heldApp) spares(t *Table, host string, s *contextFilter) bool {
 	if name, isListed := t.aliasForHost(host); isListed && t.useAlias != aliasNever {
 		return h.sparedNames[name]
 	}
-	return h.sparedNames[fsm.AnyName] && s.balancer == "" // a rule can publish the held application under any name
+	if s.balancer != "" { // a rule can publish the held application under any name
+		return h.sparesNameOfRule(host)
+	}
+	return h.sparedNames[fsm.AnyName]
+}
+
+// sparesNameOfRule reports whether h has stored a host, or a wildcard that includes it.
+func (h *heldApp) sparesNameOfRule(host string) bool {
+	for i := range len(host) {
+		if host[i] == '.' && h.sparedNames[host[i:]] {
+			return true
+		}
+	}
+	return h.sparedNames[host]
 }
 
 func (h *heldApp) sparesSite(s *declaredSite) bool {
