@@ -82,8 +82,10 @@ func (s Source) Search(ctx context.Context, q *Query) Result {
 	if reason != "" && (!isAllThatExists || !q.Since.IsZero() || res.Matched == 0) {
 		res.CompleteSince = since.UTC()
 		wholeSecond := res.CompleteSince.Add(time.Second - 1).Truncate(time.Second) // so that --until leaves no gap
-		if reason == timeUsedUp {
-			reason += wholeSecond.Format(time.RFC3339)
+		if reason == timeUsedUp && (q.until.IsZero() || wholeSecond.Before(q.until)) {
+			reason += ". To continue, use --until " + wholeSecond.Format(time.RFC3339)
+		} else if reason == timeUsedUp {
+			reason += ". Search the file itself"
 		}
 		res.Limits = []Limit{{Replica: s.Replica, Since: wholeSecond, Reason: reason}}
 	}
@@ -93,7 +95,7 @@ func (s Source) Search(ctx context.Context, q *Query) Result {
 // Reasons for which a search ends early.
 const (
 	limitReached = "enough requests match. To see earlier ones, use --limit or --until"
-	timeUsedUp   = "the access log is too large for one search. To continue, use --until "
+	timeUsedUp   = "the access log is too large for one search"
 	logStarts    = "the access log and its uncompressed rotated files have no earlier requests"
 )
 
@@ -118,7 +120,7 @@ func (s Source) addFromAccessLog(ctx context.Context, q *Query, since time.Time,
 	}
 	inMemory := map[requestKey]bool{}
 	if q.user == "" {
-		for _, r := range s.Memory(&Query{Limit: math.MaxInt}).Requests {
+		for _, r := range slices.Concat(res.Requests, s.Memory(&Query{Limit: math.MaxInt}).Requests) { // it can have dropped some since
 			inMemory[keyOf(&r)] = true
 		}
 	}

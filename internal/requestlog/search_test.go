@@ -184,7 +184,7 @@ func TestSearchEndsWithItsContext(t *testing.T) {
 		return memory.Search(q)
 	}
 	res := s.Search(ctx, mustParse(t, "", searchStart))
-	if len(res.Limits) != 1 || res.Limits[0].Reason != timeUsedUp+"2026-11-24T12:01:40Z" || !res.CompleteSince.Equal(s.Started) {
+	if len(res.Limits) != 1 || res.Limits[0].Reason != timeUsedUp+". To continue, use --until 2026-11-24T12:01:40Z" || !res.CompleteSince.Equal(s.Started) {
 		t.Errorf("got %+v", res)
 	}
 }
