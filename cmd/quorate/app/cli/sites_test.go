@@ -80,7 +80,8 @@ func TestRolloutRefusesToLeaveAnApplicationUnavailable(t *testing.T) {
 	}
 	s.AddWorker(t, servertest.Worker{Name: "new", Contexts: []string{"/"}, Alias: "shop.example"})
 	runAgainst(s, "rollout start / --to-workers new --steps 100 --manual --no-wait").want(t, 0)
-	runAgainst(s, "rollout promote /").want(t, 0)
+	runAgainst(s, "rollout promote /").want(t, 1, "outlet.example/ would still get the old version")
+	runAgainst(s, "rollout promote / --force").want(t, 0)
 	runAgainst(s, "rollout finish /").want(t, 1, "would leave outlet.example/ without a worker")
 	wantHolds(t, s, "")
 	runAgainst(s, "rollout finish / --force").want(t, 0, "outlet.example/ becomes unavailable")

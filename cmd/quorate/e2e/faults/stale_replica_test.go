@@ -29,7 +29,7 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 	c.Must(err)
 
 	c.StopReplica(2)
-	missed := api.SettingsRequest{Configuration: []byte("shared: {no_context_status: 410, workers: []}")}
+	missed := api.SettingsRequest{Configuration: []byte("shared: {no_context_status: 410, workers: []}"), Force: true}
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the change", func() error {
 		_, _, err := api.ChangeSettings.Call(ctx, c.Replicas[0], missed)
 		return err
