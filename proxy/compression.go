@@ -19,23 +19,21 @@ func (x *exchange) planForWorker(b []byte, length int64) (plan compress.Plan) {
 	}
 	plan.Streams = isEnabled
 	h := compress.Headers{Response: &x.resp, Buffer: b}
+	isAsset := false
 	switch h.Status {
 	case http.StatusOK, http.StatusPartialContent:
-		if h.IsAsset() && h.Has("Last-Modified") && length <= compress.MaxStored {
-			plan.Key = x.bodyKey()
-		}
-	case http.StatusNotModified: // its Vary replaces that of the response in a cache
-		if h.Has("Vary") && x.p.compressor.Knows(x.bodyKey()) {
-			plan.Key = x.bodyKey()
-		}
+		isAsset = h.IsAsset() && h.Has("Last-Modified") && length <= compress.MaxStored
+	case http.StatusNotModified: // it does not show its type, and its Vary replaces that of the response in a cache
+		isAsset = h.Has("Vary")
 	}
-	if plan.Stores() {
-		isRead := x.req.method == http.MethodGet || x.req.method == http.MethodHead
-		if !isRead || (!isEnabled && h.HasStrongETag()) { // If-Match would fail with the tag of a compressed response
-			plan.Key = memstore.Key{}
-		}
+	if !isAsset && !isEnabled {
+		return plan
 	}
-	if (plan.Streams || plan.Stores()) && x.mayRevealSecretsBySize() {
+	isRead := x.req.method == http.MethodGet || x.req.method == http.MethodHead
+	if isAsset && isRead && (isEnabled || !h.HasStrongETag()) { // If-Match would fail with the tag of a compressed response
+		plan.Key = x.bodyKey()
+	}
+	if h.Status != http.StatusNotModified && x.mayRevealSecretsBySize() {
 		return compress.Plan{}
 	}
 	return plan

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
@@ -124,21 +125,27 @@ func TestOnlyAssetsAreCompressedByDefault(t *testing.T) {
 	}
 }
 
-func TestNotModifiedAssetKeepsItsVary(t *testing.T) {
+// A CDN can revalidate a script through a replica that has never seen it.
+func TestNotModifiedResponseKeepsTheVaryOfACompressedAsset(t *testing.T) {
 	r := startWithDefaultCompression(t)
 	r.register("w", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
-		if q.header("If-None-Match") != "" {
-			io.WriteString(c, "HTTP/1.1 304 Not Modified\r\nVary: Origin\r\n\r\n")
-		} else {
-			io.WriteString(c, "HTTP/1.1 200 OK\r\n"+scriptHeaders+"Vary: Origin\r\nContent-Length: 2000\r\n\r\n"+numberedText(2000))
-		}
+		io.WriteString(c, "HTTP/1.1 304 Not Modified\r\nVary: Origin\r\nETag: "+q.header("If-None-Match")+"\r\n\r\n")
 		return true
 	}))
-	r.get("/a.js", acceptsGzip)
-	for path, want := range map[string]string{"/a.js": "Origin, Accept-Encoding", "/page": "Origin"} {
-		if got := r.get(path, acceptsGzip, `If-None-Match: W/"1"`).Header.Get("Vary"); got != want {
-			t.Errorf("%s varies by %q, want %q", path, got, want)
+	for tag, want := range map[string]string{`W/"1"`: "Origin, Accept-Encoding", `"1"`: "Origin"} {
+		h := r.get("/a.js", acceptsGzip, "If-None-Match: "+tag, "Sec-Fetch-Site: cross-site", "Cookie: a=b").Header
+		if h.Get("Vary") != want || h.Get("ETag") != tag {
+			t.Errorf("%s: got %v, want Vary: %s", tag, h, want)
 		}
+	}
+}
+
+func TestMaxRequestTimeEndsTheOutputOfAFilter(t *testing.T) {
+	x := startWithDefaultCompression(t).newExchange()
+	x.downstream = discardingClient{}
+	x.timing.deadline = time.Now()
+	if err := (*filterOutput)(&x.response).WriteBody([]byte("a"), true); err != errRequestTimeout {
+		t.Errorf("got %v", err)
 	}
 }
 

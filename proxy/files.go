@@ -116,8 +116,6 @@ func (w *responseWriter) writeFile(f *files.File) {
 	case err == errFileTruncated:
 		w.x.result.outcome = outcome.ProxyError
 		w.abort("quorate", err)
-	case err == errRequestTimeout:
-		w.abort("quorate", err)
 	default:
 		w.abort("client", err)
 	}

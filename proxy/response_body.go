@@ -24,7 +24,7 @@ func (w *responseWriter) writeHeadersWith(plan compress.Plan, b []byte, length i
 		if w.compression == nil {
 			w.compression = new(compress.Writer)
 		}
-		return w.compression.Begin(x.p.compressor, x.downstream, &x.req, plan, compress.Headers{Response: &x.resp, Buffer: b}, length, none)
+		return w.compression.Begin(x.p.compressor, (*filterOutput)(w), &x.req, plan, compress.Headers{Response: &x.resp, Buffer: b}, length, none)
 	}
 	return x.downstream.WriteHeaders(&x.resp, b, length, none)
 }
@@ -41,15 +41,33 @@ func (w *responseWriter) writeFileHeaders(f *files.File, status int, lines strin
 	return w.writeHeadersWith(w.x.planForFile(f, b), b, length, none)
 }
 
-func (w *responseWriter) write(b []byte, more bool) (err error) {
-	before := w.x.p.seconds.Load()
+func (w *responseWriter) write(b []byte, more bool) error {
 	if w.compression.Active() {
-		err = w.compression.Write(b, more)
-	} else {
-		err = w.x.downstream.WriteBody(b, more)
+		return w.compression.Write(b, more)
 	}
+	return w.writeUnfiltered(b, more)
+}
+
+func (w *responseWriter) writeUnfiltered(b []byte, more bool) error {
+	before := w.x.p.seconds.Load()
+	err := w.x.downstream.WriteBody(b, more)
 	w.x.noteIfStalled(before)
 	return err
+}
+
+// filterOutput implements compress.Sink.
+type filterOutput responseWriter
+
+func (f *filterOutput) WriteHeaders(r *http1.Response, b []byte, length int64, none bool) error {
+	return f.x.downstream.WriteHeaders(r, b, length, none)
+}
+
+// WriteBody applies max_request_time, because a filter can send a long body after its source has ended.
+func (f *filterOutput) WriteBody(b []byte, more bool) error {
+	if f.x.timing.expired(time.Now()) {
+		return errRequestTimeout
+	}
+	return (*responseWriter)(f).writeUnfiltered(b, more)
 }
 
 func (w *responseWriter) end(trailers *http1.Chunked) error {

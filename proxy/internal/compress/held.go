@@ -2,6 +2,7 @@ package compress
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -90,16 +91,34 @@ func (h *heldBody) reserve(size int) bool {
 		room = min(max(2*int64(size), maxWrite), MaxStored)
 	}
 	more := room - h.reserved
-	if size > MaxStored || bodiesIn(h.item).seen.varies() || !h.c.store.Reserve(more) {
-		return false
-	}
-	if !h.c.newBytes.AllowN(time.Now(), int(more)) {
-		h.c.store.Free(more)
+	if size > MaxStored || !h.mayCompress() || !h.c.store.Reserve(more) {
 		return false
 	}
 	h.content = append(make([]byte, 0, room), h.content...)
 	h.reserved = room
 	return true
+}
+
+// mayCompress reports whether the path and the CPU budget allow the compression of a further body.
+func (h *heldBody) mayCompress() bool {
+	return !bodiesIn(h.item).seen.varies() && h.c.newBytes.Tokens() > 0
+}
+
+// giveUp is called if the body is passed on before its end. If that keeps happening, the path's bodies are no longer copied.
+func (h *heldBody) giveUp() {
+	if h.reserved > 0 {
+		h.sightings().note(rand.Uint64())
+	}
+}
+
+// sightings returns those of the path, and stores them if they are new.
+func (h *heldBody) sightings() *sightings {
+	seen := bodiesIn(h.item).seen
+	if seen == nil {
+		seen = new(sightings)
+		h.c.store.Put(h.key, &pathBodies{seen: seen}, 0)
+	}
+	return seen
 }
 
 // dueAt returns when the body must be passed on, if its source pauses now.
@@ -118,15 +137,17 @@ func (h *heldBody) finish(accepted *Accepted) (Coding, []byte) {
 		h.item = h.c.store.Get(h.key)
 	}
 	b := bodiesIn(h.item).find(h.content)
+	isNew := b == nil
 	switch {
-	case b != nil:
+	case !isNew:
 		h.c.Counts.Reused.Add(1)
 		if accepted.takes(Brotli) {
 			h.c.requestBrotli(h.key, b)
 		}
-	case h.reserve(len(h.content)):
+	case h.mayCompress() && h.reserve(len(h.content)):
 		b = h.compress()
 	default:
+		h.c.Counts.Skipped.Add(1)
 		return Identity, h.content
 	}
 	coding, form := b.formFor(accepted)
@@ -135,26 +156,29 @@ func (h *heldBody) finish(accepted *Accepted) (Coding, []byte) {
 		h.reserved -= unused
 	}
 	h.content = nil
+	if isNew {
+		h.storeIfRepeated(b)
+	}
 	return coding, form
 }
 
-// compress compresses a body that is not stored, and stores it if it has come before.
 func (h *heldBody) compress() *storedBody {
-	store, present := h.c.store, bodiesIn(h.item)
-	if present.seen == nil {
-		present.seen = new(sightings)
-		store.Put(h.key, &pathBodies{seen: present.seen}, 0)
-	}
+	h.c.newBytes.ReserveN(time.Now(), len(h.content)) // the budget can go into debt, so that small bodies cannot starve a large body
 	b := &storedBody{identity: h.content}
 	if compressed := h.c.gzipWhole(h.content); len(compressed) < len(h.content) {
 		b.gzip = compressed
 	}
-	if present.seen.note(xxhash.Sum64(h.content)) {
-		if cap(b.identity) > len(b.identity) {
-			b.identity = bytes.Clone(b.identity)
-		}
-		next, size := present.with(b, int(store.Limit()/8))
-		store.Put(h.key, next, size)
-	}
 	return b
+}
+
+func (h *heldBody) storeIfRepeated(b *storedBody) {
+	present := pathBodies{list: bodiesIn(h.item).list, seen: h.sightings()}
+	if !present.seen.note(xxhash.Sum64(b.identity)) {
+		return
+	}
+	if cap(b.identity) > len(b.identity) {
+		b.identity = bytes.Clone(b.identity)
+	}
+	next, size := present.with(b, int(h.c.store.Limit()/8))
+	h.c.store.Put(h.key, next, size)
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -174,6 +175,54 @@ func TestBodiesBeyondTheCPUBudgetPassUnchanged(t *testing.T) {
 		synctest.Sleep(time.Second)
 		r.want("a second later", r.get("/9", "gzip", body), Gzip, 1)
 	})
+}
+
+func TestShortBodiesSpendNoCPUBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newStoreRig(t, 1<<20)
+		for range 2 * newBytesBurst / maxWrite {
+			x := r.begin("/short", "gzip", -1)
+			x.write(script(50, 1))
+			x.end()
+		}
+		r.want("a script", r.get("/a", "gzip", script(2000, 1)), Gzip, 0)
+	})
+}
+
+func TestPathWhoseWorkerAlwaysPausesIsNoLongerHeld(t *testing.T) {
+	r := newStoreRig(t, 1<<20)
+	for i := range maxBodies + 2 {
+		x := r.begin("/a", "gzip", 2000)
+		if want := i <= maxBodies; x.Active() != want {
+			t.Errorf("response %d: want held = %t", i, want)
+		}
+		x.write(script(2000, 1))
+		x.Flush()
+		x.end()
+	}
+	if used := r.store.Used(); used > 1000 {
+		t.Errorf("the responses have left %d bytes", used)
+	}
+}
+
+func TestBodyNeedsItsMemoryOnlyOnce(t *testing.T) {
+	r, body := newStoreRig(t, 1<<20), make([]byte, 600_000)
+	for i := range 3 {
+		r.want("a body of more than half the limit", r.get("/a", "gzip", body), Gzip, int64(i/2))
+	}
+}
+
+func TestBodyThatContinuesLikeAnotherIsNotTakenForIt(t *testing.T) {
+	r := newStoreRig(t, 1<<20)
+	of := func(start, end string) []byte {
+		return []byte(strings.Repeat(start, 16<<10) + strings.Repeat(end, 16<<10))
+	}
+	for _, body := range [][]byte{of("a", "b"), of("c", "d")} {
+		r.get("/a", "gzip", body)
+		r.get("/a", "gzip", body)
+	}
+	r.want("a mixture", r.get("/a", "gzip", of("a", "d")), Gzip, 0)
+	r.want("the other mixture", r.get("/a", "gzip", of("c", "b")), Gzip, 0)
 }
 
 func TestBodiesBeyondTheMemoryLimitPassUnchanged(t *testing.T) {

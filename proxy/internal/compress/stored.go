@@ -105,7 +105,7 @@ func (s *sightings) note(hash uint64) (isRepeated bool) {
 	return false
 }
 
-// varies reports whether the path has had too many bodies. It returns false for nil.
+// varies reports whether the path has had too many bodies, including those that could not be held. It returns false for nil.
 func (s *sightings) varies() bool {
 	if s == nil {
 		return false
@@ -113,11 +113,4 @@ func (s *sightings) varies() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.list) > maxBodies && time.Since(s.list[0].at) < variationPeriod
-}
-
-// Knows reports whether a body of a path has been compressed recently.
-func (c *Compressor) Knows(key memstore.Key) bool {
-	item := c.store.Get(key)
-	defer item.Release()
-	return item != nil
 }

@@ -167,6 +167,7 @@ func (w *Writer) Write(b []byte, more bool) error {
 func (w *Writer) stopHolding() error {
 	held := w.held
 	defer held.close()
+	held.giveUp()
 	w.held = nil
 	w.flushAt = time.Time{}
 	if w.startStream() {

@@ -20,16 +20,14 @@ const (
 	recentNames  = 4096
 	fileOverhead = 512 // the approximate size of a File without its name and content
 
-	// A small file is opened again after this many calls of Expire, because the directories around it also decide
-	// whether it may be served.
-	reopenAfter = 60
 	// settledAfter exceeds the resolution of the times of all file systems. Before that, another change can leave them as they are.
 	settledAfter = 3 * time.Second
 )
 
 // Opening a file safely and hashing its content is expensive, so a cache keeps small files in memory, and some large
 // files open. The Store uses such an entry only after one stat call has shown that the name still leads to the same,
-// unchanged file. An entry costs an allocation, so only a file that is requested repeatedly gets one.
+// unchanged file. After each call of Expire, it opens the file once more, because the directories around a file also decide
+// whether it may be served, and because NFS notices a change only then. An entry costs an allocation, so only a file that is requested repeatedly gets one.
 type cache struct {
 	memory *memstore.Store
 	recent [recentNames]atomic.Uint64 // hashes of the names of files that were read; see isRepeated
@@ -56,8 +54,16 @@ func (k cacheKey) inMemory(kind memstore.Kind) memstore.Key {
 // A smallFile is the value of an item of the kind memstore.File.
 type smallFile struct {
 	File
-	generation uint64 // of the policy
-	lastPeriod int64  // in which it may be used
+	generation uint64       // of the policy
+	isSettled  bool         // any later change of the file also changes its times
+	opened     atomic.Int64 // the period in which the file was last opened
+}
+
+// usedThrough returns a File whose Close releases the item of f.
+func (f *smallFile) usedThrough(item *memstore.Item) *File {
+	own := f.File
+	own.item = item
+	return &own
 }
 
 // Expire closes the open files, and ages the files in memory. Call it about once a second.
@@ -75,10 +81,8 @@ func (c *cache) Expire() {
 // cached returns an entry of the cache, which the caller must close, or nil.
 func (c *cache) cached(key cacheKey) *File {
 	if item := c.memory.Get(key.inMemory(memstore.File)); item != nil {
-		if f := item.Value.(*smallFile); f.generation == key.generation && c.period.Load() <= f.lastPeriod {
-			own := f.File
-			own.item = item
-			return &own
+		if f := item.Value.(*smallFile); f.generation == key.generation && f.opened.Load() == c.period.Load() {
+			return f.usedThrough(item)
 		}
 		item.Release()
 	}
@@ -91,6 +95,20 @@ func (c *cache) cached(key cacheKey) *File {
 	own := *f
 	own.open.retain()
 	return &own
+}
+
+// reopened is like cached for a small file that has just been opened, and has the given description.
+func (c *cache) reopened(key cacheKey, info fs.FileInfo) *File {
+	item := c.memory.Get(key.inMemory(memstore.File))
+	if item == nil {
+		return nil
+	}
+	if f := item.Value.(*smallFile); f.generation == key.generation && f.isSettled && isUnchanged(f.Info, info) {
+		f.opened.Store(c.period.Load())
+		return f.usedThrough(item)
+	}
+	item.Release()
+	return nil
 }
 
 // isRepeated records that a file was read, and reports whether it was also read recently. Other names
@@ -106,12 +124,12 @@ func (c *cache) remember(key cacheKey, f *File) {
 		c.keepOpen(key, f)
 		return
 	}
-	kept := &smallFile{File: *f, generation: key.generation, lastPeriod: c.period.Load()}
+	kept := &smallFile{File: *f, generation: key.generation}
+	kept.opened.Store(c.period.Load())
 	kept.buffer = nil
 	kept.Content = bytes.Clone(f.Content)
-	if changed := changeTime(f.Info); !changed.IsZero() && time.Since(changed) > settledAfter {
-		kept.lastPeriod += reopenAfter
-	}
+	changed := changeTime(f.Info)
+	kept.isSettled = !changed.IsZero() && time.Since(changed) > settledAfter
 	c.memory.Put(key.inMemory(memstore.File), kept, fileOverhead+len(f.Name)+cap(kept.Content))
 }
 

@@ -13,22 +13,24 @@ import (
 	"github.com/quorate/quorate/test/testenv"
 )
 
-func TestOnlyASettledFileStaysInMemoryForAMinute(t *testing.T) {
+func TestOnlyASettledFileIsNotReadAgain(t *testing.T) {
 	created := time.Now()
-	for _, c := range []struct {
-		age     time.Duration
-		periods int
-	}{{0, 0}, {time.Hour, reopenAfter}} {
+	for age, wantsSameContent := range map[time.Duration]bool{0: false, time.Hour: true} {
 		s := newSite(t, "a")
 		synctest.Test(t, func(t *testing.T) {
-			synctest.Sleep(time.Until(created.Add(c.age)))
+			synctest.Sleep(time.Until(created.Add(age)))
 			s.open("a").Close()
 			s.open("a").Close()
-			for period := range c.periods + 2 {
-				if want := period <= c.periods; s.isCached("a") != want {
-					t.Errorf("a file with the age %s in period %d: want cached = %t", c.age, period, want)
-				}
-				s.Expire()
+			before := s.open("a")
+			defer before.Close()
+			s.Expire()
+			if s.isCached("a") {
+				t.Error("the file is not opened in the next period")
+			}
+			after := s.open("a")
+			defer after.Close()
+			if isSame := &before.Content[0] == &after.Content[0]; isSame != wantsSameContent || !s.isCached("a") {
+				t.Errorf("a file with the age %s keeps its content: %t, and is cached: %t", age, isSame, s.isCached("a"))
 			}
 		})
 	}

@@ -134,6 +134,10 @@ func (s *Store) open(root, path string, sibling compress.Coding, isOftenMissing 
 	if err != nil {
 		return nil, err
 	}
+	if f := s.reopened(key, info); f != nil {
+		open.Close()
+		return f, nil
+	}
 	f, err := newFile(name, sibling, open, info)
 	if err == nil && s.isRepeated(name) {
 		s.remember(key, f)
