@@ -25,7 +25,7 @@ func (t applier) claimChangedHosts(n *Node) {
 		return
 	}
 	old := t.Node(n.Route)
-	if len(n.sessionHosts) > 0 && (n.Config.Balancer != old.Config.Balancer || n.contextCount() > old.contextCount()) {
+	if len(n.sessionHosts) > 0 && (n.Config.Balancer != old.Config.Balancer || n.ContextCount() > old.ContextCount()) {
 		n.sessionHosts = nil // the names have never reached what the worker serves now
 	}
 	for i := range n.VHosts {

@@ -19,8 +19,8 @@ func stateWithLargeWorker(t *testing.T, n int) (s *State, aliases []string, path
 		{Op: OpConfig, Route: "w1", Config: &NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
 		{Op: OpEnable, Route: "w1", Aliases: aliases, Contexts: paths},
 	}})
-	if w := s.Node("w1"); w.aliasCount() != n || w.contextCount() != n || len(w.Missing) > 0 || len(r[2].Events) != n {
-		t.Fatalf("%d aliases, %d contexts, %d events", w.aliasCount(), w.contextCount(), len(r[2].Events))
+	if w := s.Node("w1"); w.aliasCount() != n || w.ContextCount() != n || len(w.Missing) > 0 || len(r[2].Events) != n {
+		t.Fatalf("%d aliases, %d contexts, %d events", w.aliasCount(), w.ContextCount(), len(r[2].Events))
 	}
 	return s, aliases, paths
 }

@@ -78,7 +78,7 @@ func (t applier) markRemoved(n *Node, linger bool) {
 	linger = (linger || t.Schema() >= 2) && !n.Config.Fixed
 	next := *n
 	next.Removed = t.timestamp()
-	next.Resync = linger && (n.Resync || n.AsRegistered().contextCount() > 0)
+	next.Resync = linger && (n.Resync || n.AsRegistered().ContextCount() > 0)
 	next.VHosts = nil
 	next.Linger = nil
 	next.Missing = nil

@@ -75,7 +75,7 @@ type capacity struct{ aliases, contexts, nameBytes int }
 
 func (t applier) remainingCapacity(n *Node) capacity {
 	n = n.AsRegistered()
-	r := capacity{remaining(t.Settings().MaxAliases, n.aliasCount()), remaining(t.Settings().MaxContexts, n.contextCount()), maxNameBytes - n.nameBytes()}
+	r := capacity{remaining(t.Settings().MaxAliases, n.aliasCount()), remaining(t.Settings().MaxContexts, n.ContextCount()), maxNameBytes - n.nameBytes()}
 	if t.Schema() < 2 {
 		r.nameBytes = unlimited
 	}

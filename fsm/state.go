@@ -184,6 +184,11 @@ func (s *State) Nodes() []*Node {
 	return out
 }
 
+// LiveNodes is like Nodes, without the removed ones.
+func (s *State) LiveNodes() []*Node {
+	return slices.DeleteFunc(s.Nodes(), func(n *Node) bool { return n.Removed != 0 })
+}
+
 // Balancer returns a balancer by name, or nil.
 func (s *State) Balancer(name string) *Balancer {
 	b, _ := s.balancers.Get(name)
@@ -291,13 +296,6 @@ func (v *VHost) aliasIndex(name string) int {
 // find returns the index of the context at p, or its insertion point, and whether it exists.
 func (v *VHost) find(p Path) (int, bool) {
 	return slices.BinarySearchFunc(v.Contexts, p, func(c Context, p Path) int { return cmp.Compare(c.Path, p) })
-}
-
-func (n *Node) contextCount() (total int) {
-	for i := range n.VHosts {
-		total += len(n.VHosts[i].Contexts)
-	}
-	return total
 }
 
 func (n *Node) aliasCount() (total int) {

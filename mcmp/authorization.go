@@ -111,7 +111,7 @@ func (g grant) checkRoute(st *fsm.State, r fsm.JVMRoute) error {
 
 func (g grant) checkAddress(st *fsm.State, host string, port int) error {
 	host = canonicalWorkerHost(host)
-	nodes := liveNodes(st)
+	nodes := st.LiveNodes()
 	i := slices.IndexFunc(nodes, func(n *fsm.Node) bool {
 		return n.Config.Port == port && g.excludes(n) && canonicalWorkerHost(n.Config.Host) == host
 	})

@@ -13,7 +13,7 @@ import (
 func (s *Server) handleDump(ctx context.Context, asXML bool, g grant) reply {
 	st, rep := s.readState(ctx)
 	balancers := slices.DeleteFunc(st.Balancers(), func(b *fsm.Balancer) bool { return !g.covers(b.Name) })
-	nodes := slices.DeleteFunc(liveNodes(st), g.excludes)
+	nodes := slices.DeleteFunc(st.LiveNodes(), g.excludes)
 	return withDump(rep, asXML, balancers, nodes)
 }
 

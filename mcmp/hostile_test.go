@@ -104,8 +104,8 @@ func (r *testServer) checkInvariants(t *testing.T, line string) {
 		t.Errorf("%.80s: good has become %+v", line, good)
 	}
 	st := r.State()
-	if len(info.Nodes) != len(liveNodes(st)) || len(info.Nodes) > hostileWorkers {
-		t.Errorf("%.80s: INFO shows %d workers, the state has %d", line, len(info.Nodes), len(liveNodes(st)))
+	if len(info.Nodes) != len(st.LiveNodes()) || len(info.Nodes) > hostileWorkers {
+		t.Errorf("%.80s: INFO shows %d workers, the state has %d", line, len(info.Nodes), len(st.LiveNodes()))
 	}
 	for _, n := range info.Nodes {
 		aliases, contexts := 0, 0
@@ -120,7 +120,7 @@ func (r *testServer) checkInvariants(t *testing.T, line string) {
 			t.Errorf("%.80s: INFO shows %q, which is not registered", line, n.Name)
 		}
 	}
-	for _, x := range [][]byte{infoXML(infoNodes(st), r.server.cfg.Counters).bytes(), bodyWriter(func(w io.Writer) { dumpXML(w, st.Balancers(), liveNodes(st)) }).bytes()} {
+	for _, x := range [][]byte{infoXML(infoNodes(st), r.server.cfg.Counters).bytes(), bodyWriter(func(w io.Writer) { dumpXML(w, st.Balancers(), st.LiveNodes()) }).bytes()} {
 		for d := xml.NewDecoder(strings.NewReader(string(x))); ; {
 			if _, err := d.Token(); errors.Is(err, io.EOF) {
 				break

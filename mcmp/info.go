@@ -39,7 +39,7 @@ func (s *Server) handleInfo(ctx context.Context, asXML bool, source string, req 
 	case startsRegistration:
 		nodes = s.infoFilter.nodesFor(source, st)
 	default:
-		nodes = liveNodes(st)
+		nodes = st.LiveNodes()
 	}
 	nodes = slices.DeleteFunc(nodes, req.grant.excludes)
 	if rep.stale && startsRegistration {
@@ -83,13 +83,8 @@ func withoutLocallyDisabled(n, stored *fsm.Node) *fsm.Node {
 	return &shown
 }
 
-// liveNodes returns the nodes that have not been removed.
-func liveNodes(st *fsm.State) []*fsm.Node {
-	return slices.DeleteFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 })
-}
-
 // infoNodes returns all nodes as INFO lists them.
-func infoNodes(st *fsm.State) []*fsm.Node { return withoutPartialVHosts(liveNodes(st)) }
+func infoNodes(st *fsm.State) []*fsm.Node { return withoutPartialVHosts(st.LiveNodes()) }
 
 // withoutPartialVHosts omits the virtual hosts that are incomplete because they exceed a limit. If
 // INFO listed an incomplete set of aliases, the worker would remove itself and register again after

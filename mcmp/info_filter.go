@@ -41,7 +41,7 @@ func (h *infoFilter) nodesFor(source string, st *fsm.State) (nodes []*fsm.Node) 
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if st.WorkerCount() <= h.maxUnfiltered {
-		nodes = liveNodes(st)
+		nodes = st.LiveNodes()
 	} else {
 		nodes = st.NodesFrom(source, h.learned[source]...)
 	}

@@ -27,7 +27,7 @@ func (s *Server) Answer(ctx context.Context, method string, asXML bool) Shown {
 	if rep.stale && method != methodDump {
 		st = s.cfg.Local()
 	}
-	nodes := liveNodes(st)
+	nodes := st.LiveNodes()
 	for i, n := range nodes {
 		nodes[i] = managerview.Node(n)
 	}

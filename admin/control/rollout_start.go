@@ -85,10 +85,7 @@ func selectDeployments(q *api.RolloutRequest, st *fsm.State, r *fsm.Rollout) ([]
 	r.Alias = id.Host
 	var deployments []appid.Deployment
 	var known []appid.ID
-	for _, n := range st.Nodes() {
-		if n.Removed != 0 {
-			continue
-		}
+	for _, n := range st.LiveNodes() {
 		known = append(known, appid.On(st, n)...)
 		if balancer == "" || strings.EqualFold(balancer, n.Config.Balancer) {
 			deployments = append(deployments, appid.SitesOf(st, n, r.Path)...)

@@ -61,10 +61,8 @@ func checkWorkerChange(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *api.IntentRe
 }
 
 func workerNames(st *fsm.State) (names []string) {
-	for _, n := range st.Nodes() {
-		if n.Removed == 0 {
-			names = append(names, string(n.Route))
-		}
+	for _, n := range st.LiveNodes() {
+		names = append(names, string(n.Route))
 	}
 	slices.Sort(names)
 	return names

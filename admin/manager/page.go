@@ -70,7 +70,7 @@ func (m *manager) buildPage(st *fsm.State, age time.Duration) page {
 	if age > 0 {
 		p.Stale = age.Round(time.Second).String()
 	}
-	p.Groups = m.groupNodes(slices.DeleteFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 }))
+	p.Groups = m.groupNodes(st.LiveNodes())
 	return p
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/localstate"
 	"github.com/quorate/quorate/internal/worker/eligibility"
 	"github.com/quorate/quorate/internal/zones"
 )
@@ -144,7 +145,7 @@ func (c *stateCounts) isObserved(matches func(*api.Event) bool) bool {
 
 func newStateCounts(s *fsm.State) *stateCounts {
 	c := &stateCounts{state: s, rollouts: slices.Clone(s.Rollouts()), nodes: map[fsm.JVMRoute]*fsm.Node{}, usable: map[string]int{}}
-	for _, n := range stateview.LiveNodes(s) {
+	for _, n := range s.LiveNodes() {
 		c.updateWorker(n.Route, n)
 	}
 	return c
@@ -163,7 +164,7 @@ func (c *stateCounts) applyEntry(replay *fsm.Replay, e fsm.Entry) error {
 	c.state = s
 	for i := range results {
 		for _, r := range results[i].Nodes {
-			c.updateWorker(r, stateview.LiveNode(s, string(r)))
+			c.updateWorker(r, localstate.Live(s, r))
 		}
 	}
 	return nil
@@ -262,7 +263,7 @@ func countIfHeld(h fsm.Hold) int {
 }
 
 func (c *stateCounts) worker(name string) conditionWorker {
-	n := stateview.LiveNode(c.state, name)
+	n := localstate.Live(c.state, fsm.JVMRoute(name))
 	if n == nil {
 		return conditionWorker{Load: math.NaN()}
 	}
@@ -276,7 +277,7 @@ func (c *stateCounts) worker(name string) conditionWorker {
 }
 
 func (c *stateCounts) context(worker, path string) conditionContext {
-	n, id := stateview.LiveNode(c.state, worker), appid.Parse(path)
+	n, id := localstate.Live(c.state, fsm.JVMRoute(worker)), appid.Parse(path)
 	if n == nil {
 		return conditionContext{}
 	}

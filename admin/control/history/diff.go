@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/localstate"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -77,7 +77,7 @@ func Changes(a, b *fsm.State) []Change {
 	list = append(list, tokensOnlyIn(a, b, "removed")...)
 	list = append(list, tokensOnlyIn(b, a, "added")...)
 	var routes []string
-	for _, n := range append(stateview.LiveNodes(a), stateview.LiveNodes(b)...) {
+	for _, n := range append(a.LiveNodes(), b.LiveNodes()...) {
 		routes = append(routes, string(n.Route))
 	}
 	slices.SortFunc(routes, textfmt.Natural)
@@ -85,7 +85,7 @@ func Changes(a, b *fsm.State) []Change {
 		if from, to := a.WeightOf(fsm.JVMRoute(r)), b.WeightOf(fsm.JVMRoute(r)); from != to {
 			list = append(list, Change{Change: "changed", Route: r, Detail: fmt.Sprintf("weight %d%% -> %d%%", from, to), ops: []string{fsm.EventWeight}})
 		}
-		was, is := stateview.LiveNode(a, r), stateview.LiveNode(b, r)
+		was, is := localstate.Live(a, fsm.JVMRoute(r)), localstate.Live(b, fsm.JVMRoute(r))
 		if was == is {
 			continue
 		}

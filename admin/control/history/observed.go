@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/localstate"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/internal/worker/failure"
@@ -91,7 +92,7 @@ var overrideOps = []fsm.Op{fsm.OpEnable, fsm.OpDisable, fsm.OpStop, fsm.OpRemove
 func withOverrides(s *fsm.State, p observation.Picture) *fsm.State {
 	for _, f := range p.Findings() {
 		at := slices.IndexFunc(overrideOps, func(op fsm.Op) bool { return op.String() == f.Code })
-		n := stateview.LiveNode(s, f.Route)
+		n := localstate.Live(s, fsm.JVMRoute(f.Route))
 		isAgreedOverride := f.Op == observation.Override && f.IsUnanimous()
 		if !isAgreedOverride || at < 0 || n == nil {
 			continue

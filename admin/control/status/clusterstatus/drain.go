@@ -73,10 +73,8 @@ func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, id appid.ID) (workers []fsm.JV
 	}
 	var all []appid.Deployment
 	for _, path := range append(s.OuterContexts(id.Host, id.Path), id.Path) {
-		for _, n := range s.Nodes() {
-			if n.Removed == 0 {
-				all = append(all, appid.DeploymentsOf(n, path)...)
-			}
+		for _, n := range s.LiveNodes() {
+			all = append(all, appid.DeploymentsOf(n, path)...)
 		}
 	}
 	_, balancer := appid.Resolve(s, id, "")
@@ -97,7 +95,7 @@ func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, id appid.ID) (workers []fsm.JV
 // workersOutside returns the workers that serve the declared sites at a path with a context outside that path.
 func workersOutside(s *fsm.State, path fsm.Path) (workers []fsm.JVMRoute) {
 	sitePaths := appid.SitePathsOf(s)
-	for _, n := range stateview.LiveNodes(s) {
+	for _, n := range s.LiveNodes() {
 		for _, v := range n.VHosts {
 			servesSite := func(c fsm.Context) bool { return sitePaths.Of(n.Config.Balancer, v.Aliases, c.Path) == path }
 			if slices.ContainsFunc(v.Contexts, servesSite) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin/api"
-	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/internal/textfmt"
@@ -58,7 +57,7 @@ func missingTCPListenerProblems(a *analysis) (list []api.Problem) {
 // tcpWorkersByBalancer returns the sorted names of the registered TCP workers.
 func tcpWorkersByBalancer(s *fsm.State) map[string][]string {
 	names := map[string][]string{}
-	for _, n := range stateview.LiveNodes(s) {
+	for _, n := range s.LiveNodes() {
 		if n.Config.IsTCP() {
 			names[n.Config.Balancer] = append(names[n.Config.Balancer], string(n.Route))
 		}

@@ -34,7 +34,7 @@ func DeclaredHostsOf(s *fsm.State) map[string][]api.HostSite {
 		return nil
 	}
 	workers := map[string]int{}
-	for _, n := range LiveNodes(s) {
+	for _, n := range s.LiveNodes() {
 		if s.ServesSites(n) {
 			workers[n.Config.Balancer]++
 		}

@@ -39,7 +39,7 @@ func ShortagesOf(s *fsm.State, obstaclesOn func(*fsm.Node) eligibility.Lookup) (
 	}
 	available := make([]int, len(items))
 	counted := make([]*fsm.Node, len(items)) // a worker counts once, even if several of its virtual hosts match
-	for _, n := range LiveNodes(s) {
+	for _, n := range s.LiveNodes() {
 		for _, v := range n.VHosts {
 			for k := range v.Contexts {
 				c := &v.Contexts[k]

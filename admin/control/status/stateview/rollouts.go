@@ -46,7 +46,7 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) api.Roll
 	if r.State == fsm.RolloutRolledBack || out.Doubt != "" {
 		out.Overrule = overrulingCommand(s, r).String()
 	}
-	for _, n := range LiveNodes(s) {
+	for _, n := range s.LiveNodes() {
 		switch {
 		case r.ContextOn(n) == nil:
 		case r.VersionOf(n) == fsm.NewVersion:
@@ -113,7 +113,7 @@ func versionOf(t errorrate.Tally) api.RolloutVersion {
 // otherApplications lists the applications that the workers of the new version have beside that of r.
 func otherApplications(s *fsm.State, r *fsm.Rollout) []string {
 	others := map[appid.ID]bool{}
-	for _, n := range LiveNodes(s) {
+	for _, n := range s.LiveNodes() {
 		if r.VersionOf(n) != fsm.NewVersion || r.ContextOn(n) == nil {
 			continue
 		}

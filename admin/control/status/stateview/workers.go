@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/localstate"
 	"github.com/quorate/quorate/internal/worker/eligibility"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -25,7 +26,7 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) api.Workers {
 	out.Rolls = RollsOf(s)
 	out.VacantHosts = VacantHostsOf(table)
 	out.Shortages = ShortagesOf(s, func(n *fsm.Node) eligibility.Lookup { return table.ObstaclesOn(s, n) })
-	for _, n := range LiveNodes(s) {
+	for _, n := range s.LiveNodes() {
 		w := WorkerOf(table, n, at)
 		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // use the reason without an in-flight count, which the archive does not record
 		SetObstacles(&w, n, table.ObstaclesOn(s, n))
@@ -114,11 +115,7 @@ func SetObstacles(w *api.Worker, n *fsm.Node, obstacles eligibility.Lookup) {
 
 // ContextsOf lists the applications of a worker, without in-flight request counts.
 func ContextsOf(s *fsm.State, n *fsm.Node) []api.Context {
-	many := 0
-	for i := range n.VHosts {
-		many += len(n.VHosts[i].Contexts)
-	}
-	list := make([]api.Context, 0, many)
+	list := make([]api.Context, 0, n.ContextCount())
 	sitePaths := appid.SitePathsOf(s)
 	for _, v := range n.VHosts {
 		some := min(len(v.Aliases), api.MostAliases)
@@ -215,7 +212,7 @@ func WeightsOf(s *fsm.State) map[string]*api.Weight {
 // AwayWeightsOf returns the weight overrides of the workers that are not registered, by route.
 func AwayWeightsOf(s *fsm.State) map[string]*api.Weight {
 	weights := WeightsOf(s)
-	maps.DeleteFunc(weights, func(route string, _ *api.Weight) bool { return LiveNode(s, route) != nil })
+	maps.DeleteFunc(weights, func(route string, _ *api.Weight) bool { return localstate.Live(s, fsm.JVMRoute(route)) != nil })
 	return weights
 }
 
@@ -226,19 +223,6 @@ func ApplicationsOf(s *fsm.State) (list []api.Intent) {
 		list = append(list, api.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold), OtherNames: h.OtherNames(), ListedNames: allNames})
 	}
 	return list
-}
-
-// LiveNodes returns the workers that have not been removed.
-func LiveNodes(s *fsm.State) []*fsm.Node {
-	return slices.DeleteFunc(s.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 })
-}
-
-// LiveNode returns the named worker, or nil if it does not exist or has been removed.
-func LiveNode(s *fsm.State, route string) *fsm.Node {
-	if n := s.Node(fsm.JVMRoute(route)); n != nil && n.Removed == 0 {
-		return n
-	}
-	return nil
 }
 
 // VHostOf returns the virtual host of a context of n.

@@ -30,13 +30,9 @@ type backupSummary struct {
 // length of the backup in bytes.
 func summarizeBackup(a raftnode.Applied, size int) backupSummary {
 	c := backupSummary{Index: a.Index, Time: time.UnixMilli(a.State.Time()).UTC(), Bytes: size, Holds: a.State.Holds()}
-	for _, n := range a.State.Nodes() {
-		if n.Removed == 0 {
-			c.Workers++
-			for i := range n.VHosts {
-				c.Contexts += len(n.VHosts[i].Contexts)
-			}
-		}
+	for _, n := range a.State.LiveNodes() {
+		c.Workers++
+		c.Contexts += n.ContextCount()
 	}
 	return c
 }

@@ -31,10 +31,7 @@ func (x *report) checkZones(status api.Status, members []raftnode.Member, state 
 			replicas = append(replicas, m.Name)
 		}
 	}
-	for _, n := range state.Nodes() {
-		if n.Removed != 0 {
-			continue
-		}
+	for _, n := range state.LiveNodes() {
 		if named := n.Config.Zone; named != "" && !zoneMap.Has(named) {
 			undefined[named] = append(undefined[named], string(n.Route))
 		}

@@ -88,10 +88,8 @@ func (s *Server) observe(ctx context.Context) error {
 func sizeOf(state *fsm.State) int {
 	const contextsPerWorker = 50
 	size := len(state.Outages())
-	for _, n := range state.Nodes() {
-		if n.Removed == 0 {
-			size += max(1, n.ContextCount()/contextsPerWorker)
-		}
+	for _, n := range state.LiveNodes() {
+		size += max(1, n.ContextCount()/contextsPerWorker)
 	}
 	return size
 }
