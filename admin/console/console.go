@@ -19,7 +19,6 @@ import (
 	"hash/crc32"
 	"html/template"
 	"io/fs"
-	"iter"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -64,7 +63,6 @@ type Config struct {
 	Why       func(api.WhyRequest) (api.Why, error)
 	Settings  func(moment string, d fsm.Disclosure) (api.SharedKeys, error) // the moment argument is a log index or time; "" means now
 	Drained   func(ctx context.Context, route fsm.JVMRoute, id appid.ID) api.Drain
-	Events    func(context.Context, api.Since) (iter.Seq[api.Event], error)
 	Traffic   func(context.Context) api.TrafficHistory
 
 	// SettingsHistory returns the latest changes of the shared settings, and can omit old changes.

@@ -15,7 +15,7 @@ func TestManagerCostIsLinearInWorkers(t *testing.T) {
 	const few, times = 100, 8
 	asked := 0
 	m := newManager(Config{Control: new(control.Control), AllowCmd: true,
-		Seen:     func(n *fsm.Node) query.Seen { asked++; return query.Seen{Node: n, Status: "up"} },
+		Seen:     func(n *fsm.Node) query.Seen { asked++; return query.Seen{Node: n} },
 		Requests: func(fsm.JVMRoute, int, fsm.Path) int64 { return 0 },
 	})
 	allocations := func(n int) float64 {

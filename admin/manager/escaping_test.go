@@ -49,7 +49,7 @@ func renderWithNames(t interface{ Fatalf(string, ...any) }, s string) string {
 	n.VHosts = []fsm.VHost{{ID: 1, Aliases: []string{s, s}, Contexts: []fsm.Context{
 		{Path: fsm.Path(s), Status: fsm.Stopped, Hold: fsm.Hold{Mode: fsm.HoldAll, By: s}}}}}
 	m := newManager(Config{Control: new(control.Control), AllowCmd: true, CheckNonce: true,
-		Seen:     func(n *fsm.Node) query.Seen { return query.Seen{Node: n, Status: "draining", Why: s} },
+		Seen:     func(n *fsm.Node) query.Seen { return query.Seen{Node: n} },
 		Requests: func(fsm.JVMRoute, int, fsm.Path) int64 { return 0 },
 	})
 	m.nonce = "NONCE"

@@ -51,7 +51,7 @@ func managerConfig(f *apitest.Cluster) Config {
 			return mcmp.Shown{Type: "text/plain", Body: []byte(what + "\n"), Stale: true, Age: 3 * time.Second}
 		},
 		Seen: func(n *fsm.Node) query.Seen {
-			return query.Seen{Node: n, OK: n.Load >= 0, Status: "up", Why: "takes new sessions", Elected: 12, Read: 4096, Transferred: 512, Connected: 1}
+			return query.Seen{Node: n, OK: n.Load >= 0, Elected: 12, Read: 4096, Transferred: 512, Connected: 1}
 		},
 		Requests: func(fsm.JVMRoute, int, fsm.Path) int64 { return 3 },
 	}

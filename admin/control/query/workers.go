@@ -16,15 +16,11 @@ import (
 
 // View returns what this replica knows about all workers now.
 func (s *Service) View() clusterstatus.View {
-	v := s.viewWithoutProbes(s.Replica.Members())
+	v := clusterstatus.View{Now: time.Now(), Table: s.Proxy.Table(), Members: s.Replica.Members(), Probes: map[fsm.JVMRoute]clusterstatus.Probe{}}
 	for _, n := range v.Table.Nodes() {
 		s.addProbe(v, fsm.JVMRoute(n.Route))
 	}
 	return v
-}
-
-func (s *Service) viewWithoutProbes(members []raftnode.Member) clusterstatus.View {
-	return clusterstatus.View{Now: time.Now(), Table: s.Proxy.Table(), Members: members, Probes: map[fsm.JVMRoute]clusterstatus.Probe{}}
 }
 
 // addProbe adds the result of this replica's health checks of a worker to v.
@@ -51,25 +47,12 @@ func (s *Service) Workers() api.Workers {
 }
 
 // ManagerInfo returns the runtime information about a worker for the manager page.
-func (s *Service) ManagerInfo(n *fsm.Node, members []raftnode.Member) Seen {
+func (s *Service) ManagerInfo(n *fsm.Node) Seen {
 	if routed := s.Proxy.Table().Node(string(n.Route)); routed != nil {
 		n = routed.Record() // the routing table's record can be newer than the state while there is no leader
 	}
-	v := s.viewWithoutProbes(members)
-	s.addProbe(v, n.Route)
-	status, why := v.StatusOf(n)
 	here, _ := s.Proxy.Reachable(n.Route)
-	c := s.Proxy.Counters(n.Route)
-	return Seen{
-		Node:        n,
-		OK:          here && n.Load >= 0,
-		Status:      status,
-		Why:         why,
-		Elected:     int64(c.Elected),
-		Read:        int64(c.Read),
-		Transferred: int64(c.Transferred),
-		Connected:   int64(c.Connected),
-	}
+	return Seen{Node: n, OK: here && n.Load >= 0, Counters: s.Proxy.Counters(n.Route)}
 }
 
 // Hosts implements GET /api/v1/hosts.
@@ -82,11 +65,7 @@ func (s *Service) OverloadedApplications(members []raftnode.Member) []overload.U
 
 // Seen is a replica's runtime information about a node, which is not part of the replicated state.
 type Seen struct {
-	Node        *fsm.Node // the node record used for routing; can differ from the replicated one while there is no leader
-	OK          bool      // the node is reachable and in service
-	Status, Why string    // same meaning as Worker.Status and Worker.Why
-	Elected     int64
-	Read        int64 // bytes received from the node
-	Transferred int64 // bytes sent to the node
-	Connected   int64 // requests in flight
+	Node *fsm.Node // the node record used for routing; can differ from the replicated one while there is no leader
+	OK   bool      // the node is reachable and in service
+	proxy.Counters
 }

@@ -84,12 +84,6 @@ func anyReaches(byReplica map[string]bool) bool {
 	return false
 }
 
-// StatusOf returns the cluster-wide status of a worker and the reason for it.
-func (w View) StatusOf(n *fsm.Node) (status, why string) {
-	s := w.clusterStatus(w.Table.State(), n, nil)
-	return s.status, s.why
-}
-
 // clusterStatuses returns the clusterStatus of each worker in a routing table.
 func (w View) clusterStatuses(t *route.Table, unhealthy clusterHealth) []workerStatus {
 	nodes := t.Nodes()

@@ -136,8 +136,8 @@ func TestUnreachableWorkerThatRegisteredFromElsewhereGetsAdvice(t *testing.T) {
 		{"192.0.2.1", "w1.example", false, ""},
 		{"restore", "192.0.2.2", false, ""},
 	} {
-		status, why := in.StatusOf(&fsm.Node{Route: "w1", Source: c.source, Config: fsm.NodeConfig{Host: c.host, Fixed: c.isStatic}})
-		wantEqual(t, fmt.Sprint(c), status+": "+why, "unreachable: no replica can connect (timeout)"+c.want)
+		s := in.clusterStatus(in.Table.State(), &fsm.Node{Route: "w1", Source: c.source, Config: fsm.NodeConfig{Host: c.host, Fixed: c.isStatic}}, nil)
+		wantEqual(t, fmt.Sprint(c), s.status+": "+s.why, "unreachable: no replica can connect (timeout)"+c.want)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/control"
@@ -15,7 +14,6 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // openControl creates the components that answer and carry out the operators' requests. The proxy must be open.
@@ -110,14 +108,13 @@ func (s *Server) managerPages() map[string]http.Handler {
 	if !c.Enabled {
 		return nil
 	}
-	members := syncutil.CacheFor(time.Second, s.replica.Members) // cached, because Replica.Members is expensive
 	return manager.Pages(manager.Config{
 		CheckNonce: c.CheckNonce,
 		AllowCmd:   c.AllowCmd,
 		Version:    s.options.Version,
 		Control:    s.control,
 		Show:       s.mcmp.Answer,
-		Seen:       func(n *fsm.Node) query.Seen { return s.queries.ManagerInfo(n, members()) },
+		Seen:       s.queries.ManagerInfo,
 		Requests: func(r fsm.JVMRoute, vhost int, p fsm.Path) int64 {
 			return s.proxy.Table().InFlightAt(r, vhost, p)
 		},

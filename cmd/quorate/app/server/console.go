@@ -52,7 +52,6 @@ func (s *Server) consolePages() map[string]http.Handler {
 		Request:  s.queries.Request,
 		Counters: s.queries.Counters,
 		Drained:  s.queries.Drained,
-		Events:   s.queries.Events,
 
 		SettingsHistory: s.queries.RecentSettingsHistory,
 	}).Pages()

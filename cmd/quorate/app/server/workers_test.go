@@ -19,9 +19,8 @@ func TestManagerPageShowsTheLocalViewOfAWorker(t *testing.T) {
 		}{{30, true, true}, {30, false, false}, {-1, true, false}} {
 			f.override(fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: c.load})
 			f.setReachable("w1", c.reachable)
-			got := f.queries.ManagerInfo(f.state().Node("w1"), f.replica.Members())
-			status, why := f.queries.View().StatusOf(got.Node)
-			wantEqual(t, fmt.Sprintf("%+v", c), got, query.Seen{Node: f.proxy.Table().Node("w1").Record(), OK: c.ok, Status: status, Why: why})
+			got := f.queries.ManagerInfo(f.state().Node("w1"))
+			wantEqual(t, fmt.Sprintf("%+v", c), got, query.Seen{Node: f.proxy.Table().Node("w1").Record(), OK: c.ok})
 		}
 	})
 }
