@@ -9,16 +9,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/endpoint"
 )
-
-func timeOrNil(millis int64) *time.Time {
-	if millis == 0 {
-		return nil
-	}
-	return new(time.UnixMilli(millis).UTC())
-}
 
 func (s *Server) fileTokens() []Token {
 	if all := s.tokens.Load(); all != nil {
@@ -38,7 +32,7 @@ func (s *Server) listTokens(c *call, _ *endpoint.None) (api.Tokens, error) {
 		return nil
 	}
 	for _, t := range st.Tokens() {
-		out.Tokens = append(out.Tokens, api.TokenInfo{Name: t.Name, Role: t.Role, Balancer: t.Balancer, Added: timeOrNil(t.Since), By: t.By, Expires: timeOrNil(t.Expires), LastUsed: lastUse(t.Name, t.Since)})
+		out.Tokens = append(out.Tokens, api.TokenInfo{Name: t.Name, Role: t.Role, Balancer: t.Balancer, Added: stateview.OptionalTime(t.Since), By: t.By, Expires: stateview.OptionalTime(t.Expires), LastUsed: lastUse(t.Name, t.Since)})
 	}
 	for _, t := range s.fileTokens() {
 		out.Tokens = append(out.Tokens, api.TokenInfo{Name: t.Name, Role: t.Role, Balancer: t.Balancer, File: true, LastUsed: lastUse(t.Name, 0)})

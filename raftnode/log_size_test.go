@@ -30,7 +30,7 @@ func TestLargeEntriesAreCompactedAndStayInTheHistory(t *testing.T) {
 			}
 			settings := *r.State().State.Settings()
 			settings.Rules = []fsm.Rule{rule}
-			mustPropose(t, r, r.fromSystem(fsm.Command{Op: fsm.OpSettings, Settings: &settings}))
+			mustPropose(t, r, r.FromSystem(fsm.Command{Op: fsm.OpSettings, Settings: &settings}))
 			if change >= fitting {
 				time.Sleep(2 * snapshotInterval)
 			}

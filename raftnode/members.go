@@ -65,7 +65,7 @@ func (l *leadership) applyChange(c membership.Change, index uint64, by string) e
 	// Ban the ID before removing it. Gossip still lists the replica, so it would otherwise be added
 	// again. If the removal then fails, Cluster.Next retries it before any other change. See
 	// docs/decisions/0041-ban-before-removal.md.
-	bar := l.r.fromSystem(fsm.BanReplica(c.ID, l.r.peers.nameOf(c.ID)))
+	bar := l.r.FromSystem(fsm.BanReplica(c.ID, l.r.peers.nameOf(c.ID)))
 	bar.Source = cmp.Or(by, bar.Source)
 	if _, _, err := l.propose(l.ctx, bar, false); err != nil {
 		return err

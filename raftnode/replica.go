@@ -414,10 +414,10 @@ func (r *Replica) recordClusterID(s *fsm.State) {
 
 // systemCommand returns a command that originates from the cluster itself. It needs no ID for
 // deduplication, because it is not retried.
-func (r *Replica) systemCommand(op fsm.Op) fsm.Command { return r.fromSystem(fsm.Command{Op: op}) }
+func (r *Replica) systemCommand(op fsm.Op) fsm.Command { return r.FromSystem(fsm.Command{Op: op}) }
 
-// fromSystem is like systemCommand, for a command that has a constructor.
-func (r *Replica) fromSystem(c fsm.Command) fsm.Command {
+// FromSystem returns c as a command that this replica issues on its own.
+func (r *Replica) FromSystem(c fsm.Command) fsm.Command {
 	c.Origin = fsm.FromSystem
 	c.Replica = r.cfg.Name
 	c.Source = "system"

@@ -534,3 +534,16 @@ func (w *Worker) contextsWith(obstacle eligibility.Obstacles) (paths []string) {
 	}
 	return paths
 }
+
+// ReplicasByName returns the members in the natural order of their names.
+func (s *Status) ReplicasByName() []Replica {
+	return slices.SortedFunc(slices.Values(s.Replicas), func(a, b Replica) int {
+		return cmp.Or(textfmt.Natural(a.Name, b.Name), textfmt.Natural(a.ID, b.ID))
+	})
+}
+
+// Lag returns the number of log entries by which r is behind the member that has applied the most.
+func (s *Status) Lag(r Replica) uint64 {
+	newest := slices.MaxFunc(s.Replicas, func(a, b Replica) int { return cmp.Compare(a.AppliedIndex, b.AppliedIndex) })
+	return newest.AppliedIndex - r.AppliedIndex
+}

@@ -332,6 +332,5 @@ func (q *request) ViewOnlyAdvice() string {
 // May reports whether the user has at least the given role. The deploy role has no rank, so the console
 // offers it no actions.
 func (q *request) May(role string) bool {
-	order := []string{"view", "drain", "admin"}
-	return slices.Index(order, q.Role) >= slices.Index(order, role)
+	return api.RoleRank[q.Role] >= api.RoleRank[role]
 }

@@ -15,7 +15,7 @@ func (c *Console) loadFloatingIPs(q *request) (any, error) {
 	list := slices.Clone(s.FloatingIPs) // the status is shared
 	for i := range list {
 		f := &list[i]
-		for _, r := range sortedByName(s.Replicas) {
+		for _, r := range s.ReplicasByName() {
 			if !slices.ContainsFunc(f.Replicas, func(known api.FloatingIPReplica) bool { return known.Name == r.Name }) {
 				f.Replicas = append(slices.Clip(f.Replicas), api.FloatingIPReplica{Name: r.Name, Problem: "Not in contact with " + c.Replica})
 			}

@@ -24,7 +24,7 @@ func (p hostPort) String() string { return net.JoinHostPort(p.Host, p.Port) }
 
 func (q *request) newOnboarding(s *api.Status) *onboarding {
 	f := &onboarding{Registering: q.Registering(), Local: true, Add: q.May("admin")}
-	for _, r := range sortedByName(s.Replicas) {
+	for _, r := range s.ReplicasByName() {
 		if len(r.Addresses.MCMP) == 0 {
 			continue // a witness has no MCMP listener
 		}

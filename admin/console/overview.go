@@ -127,20 +127,19 @@ func aliasURL(alias string) string {
 }
 
 func (q *request) replicaRows(s *api.Status) (list []replicaRow) {
-	last, fewest := uint64(0), s.Workers.Total
+	fewest := s.Workers.Total
 	for _, r := range s.Replicas {
-		last = max(last, r.AppliedIndex)
 		if r.Reachable {
 			fewest = min(fewest, r.UnreachableWorkers)
 		}
 	}
 	others := q.peerLinks(s)
-	for _, r := range sortedByName(s.Replicas) {
+	for _, r := range s.ReplicasByName() {
 		row := replicaRow{Replica: r, Self: r.ID == s.Replica.ID, Reaches: max(0, s.Workers.Total-r.UnreachableWorkers), CutOff: r.UnreachableWorkers > fewest}
 		// Peer reports can be a second old, so every replica appears slightly behind. Show the gap
 		// only if it persists long enough to be reported as a problem.
 		if slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Code == problem.Lagging && p.Replica == r.Name }) {
-			row.Behind = last - r.AppliedIndex
+			row.Behind = s.Lag(r)
 		}
 		if i := slices.IndexFunc(others, func(o peerLink) bool { return o.id == r.ID && o.Tunnel == "" }); i >= 0 {
 			row.URL = others[i].URL

@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/admin/api"
@@ -59,7 +58,7 @@ func (q *request) Others() []peerLink {
 
 func (q *request) peerLinks(s *api.Status) (list []peerLink) {
 	here := hostport.Host(s.Replica.Addresses.Cluster)
-	for _, r := range sortedByName(s.Replicas) {
+	for _, r := range s.ReplicasByName() {
 		host, port, err := net.SplitHostPort(r.Addresses.Admin)
 		if r.ID == s.Replica.ID || !r.Reachable || err != nil {
 			continue
@@ -85,14 +84,4 @@ func (q *request) peerLinks(s *api.Status) (list []peerLink) {
 		list = append(list, o)
 	}
 	return list
-}
-
-// sortedByName returns a copy of replicas sorted by name.
-func sortedByName(replicas []api.Replica) []api.Replica {
-	return slices.SortedFunc(slices.Values(replicas), func(a, b api.Replica) int {
-		if n := textfmt.Natural(a.Name, b.Name); n != 0 {
-			return n
-		}
-		return textfmt.Natural(a.ID, b.ID)
-	})
 }

@@ -44,7 +44,7 @@ func parseSearch(typed string, contexts iter.Seq[*api.Context]) search {
 			return s
 		case strings.Contains(p, s.Path):
 			s.substring = true
-		case len(p) > len(s.Context) && isUnderContext(s.Path, p):
+		case len(p) > len(s.Context) && appid.Encloses(p, s.Path):
 			s.Context = p
 		}
 	}
@@ -73,12 +73,6 @@ func extractPath(typed string) string {
 		typed = typed[:end]
 	}
 	return "/" + strings.Trim(typed, "/")
-}
-
-// isUnderContext reports whether path lies below the context path.
-func isUnderContext(path, context string) bool {
-	rest, found := strings.CutPrefix(path, context)
-	return context == "/" || (found && strings.HasPrefix(rest, "/"))
 }
 
 // matchesApp reports whether an application matches the search.

@@ -1,6 +1,7 @@
 package appid
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -179,10 +180,7 @@ func groupBySite(all []Deployment) (sites []site) {
 		if visited[first] {
 			continue
 		}
-		s := site{host: all[first].MainHost(), workers: map[fsm.JVMRoute]bool{}}
-		if s.host == "" {
-			s.host = DefaultHost
-		}
+		s := site{host: cmp.Or(all[first].MainHost(), DefaultHost), workers: map[fsm.JVMRoute]bool{}}
 		for queue := []int{first}; len(queue) > 0; queue = queue[1:] {
 			i := queue[0]
 			if visited[i] {

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 )
@@ -49,10 +50,7 @@ func locate(f reflect.StructField) (Field, bool) {
 	if name == "-" {
 		return Field{}, false
 	}
-	if name == "" {
-		name = f.Name
-	}
-	return Field{In: InJSON, Name: name, Optional: strings.Contains(options, "omit"), Struct: f}, true
+	return Field{In: InJSON, Name: cmp.Or(name, f.Name), Optional: strings.Contains(options, "omit"), Struct: f}, true
 }
 
 // FieldsIn returns those Fields of a struct type that have the given location.

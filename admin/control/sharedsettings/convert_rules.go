@@ -2,7 +2,6 @@ package sharedsettings
 
 import (
 	"maps"
-	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -46,9 +45,7 @@ func ruleInLog(r config.Rule) fsm.Rule {
 	for _, c := range r.When {
 		log.When = append(log.When, fsm.Condition(c))
 	}
-	for _, network := range r.Clients {
-		log.Clients = append(log.Clients, network.String())
-	}
+	log.Clients = networksInLog(r.Clients)
 	for _, status := range slices.Sorted(maps.Keys(r.ErrorPages)) {
 		n, _ := strconv.Atoi(status)
 		log.ErrorPages = append(log.ErrorPages, fsm.ErrorPage{Status: n, Text: r.ErrorPages[status]})
@@ -90,10 +87,7 @@ func RuleInFile(r fsm.Rule) config.Rule {
 	if r.ResponseTimeout > 0 {
 		file.ResponseTimeout = config.Auto[time.Duration]{Given: true, Value: time.Duration(r.ResponseTimeout) * time.Millisecond}
 	}
-	for _, network := range r.Clients {
-		prefix, _ := netip.ParsePrefix(network)
-		file.Clients = append(file.Clients, prefix)
-	}
+	file.Clients = networksInFile(r.Clients)
 	for _, p := range r.ErrorPages {
 		if file.ErrorPages == nil {
 			file.ErrorPages = map[string]string{}

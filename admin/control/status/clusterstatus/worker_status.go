@@ -1,6 +1,7 @@
 package clusterstatus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin/control/status/stateview"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/internal/worker/eligibility"
 	"github.com/quorate/quorate/proxy/health"
@@ -249,12 +251,7 @@ func (w View) describeNoConnection(r fsm.JVMRoute, err error) string {
 func (w View) unasked() []string { return raftnode.Connectivity(w.Members).Unasked() }
 
 // hostOf strips the port, if any, from an address.
-func hostOf(source string) string {
-	if host, _, err := net.SplitHostPort(source); err == nil {
-		return host
-	}
-	return source
-}
+func hostOf(source string) string { return cmp.Or(hostport.Host(source), source) }
 
 // sameHost reports whether a worker registered from the address that it declared. It returns true
 // if the comparison would need DNS.

@@ -15,7 +15,7 @@ func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) cert
 	account := s.ACMERecord("")
 	for _, host := range s.Settings().ACME.Hosts {
 		r := s.ACMERecord(host)
-		c := api.Certificate{Names: []string{host}, Source: api.CertificateFromACME, RenewAt: optionalTime(r.RenewAt)}
+		c := api.Certificate{Names: []string{host}, Source: api.CertificateFromACME, RenewAt: OptionalTime(r.RenewAt)}
 		SetCertificateDetails(&c, parse(r))
 		failed := r
 		if account.Failures > 0 && account.AccountURL == "" { // no host can be renewed without the account
@@ -24,8 +24,8 @@ func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) cert
 		}
 		c.Failures = failed.Failures
 		c.Error = failed.Error
-		c.FailingSince = optionalTime(failed.FailingSince)
-		c.RetryAt = optionalTime(failed.RetryAt)
+		c.FailingSince = OptionalTime(failed.FailingSince)
+		c.RetryAt = OptionalTime(failed.RetryAt)
 		switch {
 		case c.NotAfter != nil && now.After(*c.NotAfter):
 			c.State = api.CertificateExpired
@@ -52,7 +52,8 @@ func SetCertificateDetails(c *api.Certificate, chain certfile.Summary) {
 	}
 }
 
-func optionalTime(unixMilli int64) *time.Time {
+// OptionalTime converts a time of the state, in which 0 means none.
+func OptionalTime(unixMilli int64) *time.Time {
 	if unixMilli == 0 {
 		return nil
 	}

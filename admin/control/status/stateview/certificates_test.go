@@ -36,7 +36,7 @@ func TestCertificateHasTheFailuresOfAnAccountThatIsNotRegistered(t *testing.T) {
 		}
 		wantEqual(t, "state", got.State, api.CertificateFailing)
 		wantEqual(t, "error", got.Error, "account registration failed: refused")
-		wantEqual(t, "failing since", got.FailingSince, optionalTime(1000))
-		wantEqual(t, "retry", got.RetryAt, optionalTime(2000))
+		wantEqual(t, "failing since", got.FailingSince, OptionalTime(1000))
+		wantEqual(t, "retry", got.RetryAt, OptionalTime(2000))
 	}
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -49,22 +48,15 @@ func replicasCommand(g *cmdutil.Globals) *cobra.Command {
 }
 
 func printMembers(w io.Writer, s *api.Status) {
-	var last uint64
-	for _, r := range s.Replicas {
-		last = max(last, r.AppliedIndex)
-	}
 	zones := view.ZoneColumn(s.Zones != nil)
 	t := textfmt.Table{Head: zones.Insert("ZONE", "REPLICA", "ID", "ROLE", "VOTER", "LAG", "CLUSTER", "VERSION"), Right: map[string]bool{"LAG": true}}
-	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b api.Replica) int {
-		return cmp.Or(textfmt.Natural(a.Name, b.Name), textfmt.Natural(a.ID, b.ID))
-	})
-	for _, r := range rows {
+	for _, r := range s.ReplicasByName() {
 		name, behind := r.Name, "-"
 		if r.ID == s.Replica.ID {
 			name += " *"
 		}
 		if r.Reachable {
-			behind = strconv.FormatUint(last-r.AppliedIndex, 10)
+			behind = strconv.FormatUint(s.Lag(r), 10)
 		}
 		t.Add(zones.Insert(r.ShownZone(), name, textfmt.ShortID(r.ID), r.Role, textfmt.YesNo(r.Voter), behind,
 			textfmt.Dash(r.Addresses.Cluster), textfmt.Dash(r.Version))...)

@@ -230,26 +230,19 @@ func printReplicas(w io.Writer, s *api.Status) {
 			differs[p.Replica] = true
 		}
 	}
-	var last uint64
-	for _, r := range s.Replicas {
-		last = max(last, r.AppliedIndex)
-	}
 	zones := view.ZoneColumn(s.Zones != nil)
 	t := textfmt.Table{
 		Head:  zones.Insert("ZONE", "REPLICA", "ROLE", "VOTER", "REACHABLE", "LAG", "STATE", "VERSION", "TRAFFIC"),
 		Right: map[string]bool{"LAG": true},
 	}
-	rows := slices.SortedFunc(slices.Values(s.Replicas), func(a, b api.Replica) int {
-		return cmp.Or(textfmt.Natural(a.Name, b.Name), textfmt.Natural(a.ID, b.ID))
-	})
-	for _, r := range rows {
+	for _, r := range s.ReplicasByName() {
 		name := r.Name
 		if r.ID == s.Replica.ID {
 			name += " *"
 		}
 		behind, state := "-", "-"
 		if r.Reachable {
-			behind = strconv.FormatUint(last-r.AppliedIndex, 10)
+			behind = strconv.FormatUint(s.Lag(r), 10)
 			state = "equal"
 		}
 		if differs[r.Name] {

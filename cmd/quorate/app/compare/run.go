@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -40,10 +41,7 @@ func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 	var responded [2]bool
 	proxies := [2]Proxy{o.Old, o.New}
 	sendToBoth := func(r Request) (got [2]response, _ error) {
-		select {
-		case <-time.After(o.Interval - time.Since(last)):
-		case <-ctx.Done():
-		}
+		syncutil.Sleep(ctx, o.Interval-time.Since(last))
 		last = time.Now()
 		var wg sync.WaitGroup
 		for i, p := range proxies {

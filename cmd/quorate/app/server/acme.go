@@ -36,10 +36,7 @@ func (s *Server) openACME() error {
 		WhileLeader: s.replica.WhileLeader,
 		Read:        s.replica.Read,
 		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
-			c.Origin = fsm.FromSystem
-			c.Replica = s.cfg.Replica.Name
-			c.Source = "system"
-			return s.replica.Propose(ctx, c)
+			return s.replica.Propose(ctx, s.replica.FromSystem(c))
 		},
 		Peers: s.acmePeers,
 		RootCAs: func() (*x509.CertPool, error) {

@@ -46,10 +46,7 @@ func (s *Server) openFloatingIPs() error {
 			return theirs, err
 		},
 		Propose: func(ctx context.Context, c fsm.Command) error {
-			c.Origin = fsm.FromSystem
-			c.Replica = s.cfg.Replica.Name
-			c.Source = "system"
-			_, _, err := s.replica.Propose(ctx, c)
+			_, _, err := s.replica.Propose(ctx, s.replica.FromSystem(c))
 			return err
 		},
 		Drain: func(ip netip.Addr, streamsBefore time.Time) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 const (
@@ -166,10 +167,7 @@ func splitTopLevel(s string, at byte) []string {
 }
 
 func unquote(s string) string {
-	s = strings.TrimSpace(s)
-	if len(s) > 1 && s[0] == '"' && s[len(s)-1] == '"' {
-		s = s[1 : len(s)-1]
-	}
+	s = bytesconv.TrimQuotes(strings.TrimSpace(s))
 	return strings.NewReplacer(`\\`, `\`, `\`, "").Replace(s)
 }
 

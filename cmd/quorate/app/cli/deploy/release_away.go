@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -21,9 +22,7 @@ func (i *holdTarget) selectAway(g *cmdutil.Globals, away []api.Away, records map
 			continue // it may never have had the application
 		}
 		record, hasRecord := records[a.Route]
-		if a.Domain == "" {
-			a.Domain = record.Domain
-		}
+		a.Domain = cmp.Or(a.Domain, record.Domain)
 		switch {
 		case hasRecord && i.group.balancer != "" && !strings.EqualFold(record.Balancer, i.group.balancer):
 		case i.group.zone != "" && a.Zone == "":

@@ -20,10 +20,7 @@ type Target struct {
 
 // String describes the target for messages, such as "/shop of w1".
 func (t Target) String() string {
-	name := t.Path
-	if t.Alias != "" {
-		name = t.Alias + name
-	}
+	name := t.Alias + t.Path
 	switch {
 	case t.Worker == "":
 		return name + " on all workers"
