@@ -139,8 +139,8 @@ func TestViewRoleLearnsThatItsDryRunIsMalformed(t *testing.T) {
 }
 
 func TestURLHasAQueryOnlyIfNeeded(t *testing.T) {
-	apitest.WantEqual(t, "a plain name", api.URLFor("/workers/{route}", "a b", nil), "/workers/a%20b")
-	apitest.WantEqual(t, "a dot segment", api.URLFor("/workers/{route}", "..", nil), "/workers/-?route=..")
+	apitest.WantEqual(t, "a plain name", endpoint.URL("/workers/{route}", "a b", nil), "/workers/a%20b")
+	apitest.WantEqual(t, "a dot segment", endpoint.URL("/workers/{route}", "..", nil), "/workers/-?route=..")
 }
 
 func TestBodyErrorNamesTheExpectedType(t *testing.T) {

@@ -477,7 +477,7 @@ func TestNamesThatAreNotPathSegments(t *testing.T) {
 			{"DELETE", "/api/v1/workers/{route}", "route", url.Values{"dry_run": {"true"}}},
 			{"DELETE", "/api/v1/replicas/{replica}", "name", nil},
 		} {
-			target := api.URLFor(c.pattern, name, c.query)
+			target := endpoint.URL(c.pattern, name, c.query)
 			if code, got := apitest.Send(t, c.method, s.url+target, "", "X-Quorate-Request", "1"); code != 200 || got[c.field] != name {
 				t.Errorf("%s %s: %d %v, want %q", c.method, target, code, got, name)
 			}

@@ -249,24 +249,10 @@ func (s *State) itemNeedsBalancer(alias string, path Path, aliases []string, bal
 	return s.IsNameOfAnotherSite(alias, path, aliases, balancer)
 }
 
-// Matches reports whether a virtual host with the given aliases in the given balancer can serve the
-// hosts of a. Unlike State.Application, it ignores more specific elements, and the alias "*" matches
-// every host.
-func (a *Application) Matches(aliases []string, balancer string) bool {
-	if a.Balancer != "" && a.Balancer != balancer {
-		return false
-	}
-	return len(a.Hosts) == 0 || slices.ContainsFunc(aliases, func(alias string) bool {
-		alias = Lower(alias)
-		return alias == "*" || slices.ContainsFunc(a.Hosts, func(host string) bool {
-			return host == alias || (strings.HasPrefix(host, "*.") && strings.HasSuffix(alias, host[1:]))
-		})
-	})
-}
-
 // MatchingApplications yields the position of each element of shared.applications that has the path
-// and for which Application.Matches is true, in no particular order and possibly more than once. It
-// does not visit the elements of other hosts. Like State.Application, it omits those of another declared site.
+// and whose hosts a virtual host with the aliases in the balancer can serve, in no particular order
+// and possibly more than once. The alias "*" matches every host. It does not visit the elements of other
+// hosts. Unlike State.Application, it ignores more specific elements, but also omits those of another declared site.
 func (s *State) MatchingApplications(path Path, aliases []string, balancer string) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		hosts, ok := s.applications.Get(string(path))

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -43,7 +44,7 @@ func TestApplicationLookup(t *testing.T) {
 			got[i] = true
 		}
 		for i, a := range settings.Applications {
-			if a.Context == c.path && a.Matches(strings.Fields(c.aliases), c.balancer) {
+			if a.Context == c.path && matchesDeployment(&a, strings.Fields(c.aliases), c.balancer) {
 				want[i] = true
 			}
 		}
@@ -96,4 +97,19 @@ func TestCookieNameHasNoSeparatorsOrControlCharacters(t *testing.T) {
 			t.Errorf("%q: got %t", name, !want)
 		}
 	}
+}
+
+// matchesDeployment reports whether a virtual host with the given aliases in the given balancer can serve the
+// hosts of a. Unlike State.Application, it ignores more specific elements, and the alias "*" matches
+// every host.
+func matchesDeployment(a *Application, aliases []string, balancer string) bool {
+	if a.Balancer != "" && a.Balancer != balancer {
+		return false
+	}
+	return len(a.Hosts) == 0 || slices.ContainsFunc(aliases, func(alias string) bool {
+		alias = Lower(alias)
+		return alias == "*" || slices.ContainsFunc(a.Hosts, func(host string) bool {
+			return host == alias || (strings.HasPrefix(host, "*.") && strings.HasSuffix(alias, host[1:]))
+		})
+	})
 }

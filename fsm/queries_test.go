@@ -75,8 +75,8 @@ func TestMatchingApplicationsAgreeWithMatches(t *testing.T) {
 			t.Errorf("%+v: got %v", c, got)
 		}
 		for i := range list {
-			if list[i].Matches(aliases, c.balancer) != slices.Contains(c.want, i) {
-				t.Errorf("%+v: Matches is wrong for item %d", c, i)
+			if matchesDeployment(&list[i], aliases, c.balancer) != slices.Contains(c.want, i) {
+				t.Errorf("%+v: matchesDeployment is wrong for item %d", c, i)
 			}
 		}
 	}

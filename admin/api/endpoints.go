@@ -2,7 +2,6 @@ package api
 
 import (
 	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -527,7 +526,3 @@ var (
 type AtRequest struct {
 	At string `query:"at" json:"-"` // an earlier point in time; the default is now
 }
-
-// URLFor returns the URL reference for a path in which a wildcard such as {route} stands for a name.
-// It works for every name.
-func URLFor(pattern, name string, query url.Values) string { return endpoint.URL(pattern, name, query) }

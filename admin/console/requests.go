@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/internal/textfmt"
 )
@@ -107,7 +108,7 @@ func (c *Console) loadRequest(q *request) (any, error) {
 }
 
 // RequestURL returns the URL of a request's page.
-func (q *request) RequestURL(id string) string { return api.URLFor("/requests/{id}", id, nil) }
+func (q *request) RequestURL(id string) string { return endpoint.URL("/requests/{id}", id, nil) }
 
 // RequestLinks returns links to the requests that a filter selects.
 func (q *request) RequestLinks(name, value string) []link {

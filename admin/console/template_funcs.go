@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -126,7 +127,7 @@ func (q *request) Worker(route string) string {
 	if q.At != "" {
 		v.Set("at", q.At)
 	}
-	return api.URLFor("/workers/{route}", route, v)
+	return endpoint.URL("/workers/{route}", route, v)
 }
 
 func buildURL(u url.URL, v url.Values, parameters []string) string {

@@ -37,9 +37,6 @@ func (c *Call) SetLiveVersion(q *api.LiveVersionRequest) (api.LiveVersionResult,
 // record does if it has no workers.
 func requestedLiveVersion(q *api.LiveVersionRequest, st *fsm.State) (*fsm.LiveVersion, error) {
 	rollout := api.RolloutRequest{Context: q.Context, Balancer: q.Balancer, To: q.To, ToWorkers: q.ToWorkers}
-	if err := rollout.Validate(); err != nil {
-		return nil, err
-	}
 	r, err := rolloutTarget(&rollout, st)
 	if err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (api.Workers, Conte
 	out.Unavailable = served.describe(served.unserved())
 	unasked := w.unasked()
 	for _, n := range w.listedWorkers(a.State) {
-		x := stateview.WorkerWith(table, n, served.unhealthy.annotate(n, last.contextsOf(a.State, n, next)), now)
+		x := stateview.WorkerOf(table, n, served.unhealthy.annotate(n, last.contextsOf(a.State, n, next)), now)
 		x.Provisional = w.isProvisional(n.Route)
 		s := served.workers[n.Route]
 		if s == nil || s.node != n { // the worker has just changed

@@ -125,7 +125,7 @@ func TestUnroutedContextsSayWhy(t *testing.T) {
 			[]api.Unrouted{{Path: "/api", Aliases: []string{"x.w.example", "a.example", "y.w.example"}, Why: given + "api, prod"}}},
 	} {
 		s := withWorkerIn(t, withSites(t), c.balancer, c.path, c.aliases...)
-		w := WorkerOf(route.Compile(s, route.Options{}), s.Node("w1"), time.Unix(1, 0))
+		w := WorkerOf(route.Compile(s, route.Options{}), s.Node("w1"), ContextsOf(s, s.Node("w1")), time.Unix(1, 0))
 		wantEqual(t, name, w.Unrouted, c.want)
 	}
 }

@@ -27,7 +27,7 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) api.Workers {
 	out.VacantHosts = VacantHostsOf(table)
 	out.Shortages = ShortagesOf(s, func(n *fsm.Node) eligibility.Lookup { return table.ObstaclesOn(s, n) })
 	for _, n := range s.LiveNodes() {
-		w := WorkerOf(table, n, at)
+		w := WorkerOf(table, n, ContextsOf(s, n), at)
 		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // use the reason without an in-flight count, which the archive does not record
 		SetObstacles(&w, n, table.ObstaclesOn(s, n))
 		out.Workers = append(out.Workers, w)
@@ -35,14 +35,9 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) api.Workers {
 	return out
 }
 
-// WorkerOf describes a worker using the status and the local counters in a routing table.
-func WorkerOf(table *route.Table, n *fsm.Node, now time.Time) api.Worker {
-	return WorkerWith(table, n, ContextsOf(table.State(), n), now)
-}
-
-// WorkerWith is like WorkerOf, but takes the precomputed result of ContextsOf, which it does not
-// modify.
-func WorkerWith(table *route.Table, n *fsm.Node, contexts []api.Context, now time.Time) api.Worker {
+// WorkerOf describes a worker using the status and the local counters in a routing table. It takes
+// the result of ContextsOf, which it does not modify.
+func WorkerOf(table *route.Table, n *fsm.Node, contexts []api.Context, now time.Time) api.Worker {
 	w := api.Worker{
 		Route:        string(n.Route),
 		Balancer:     n.Config.Balancer,

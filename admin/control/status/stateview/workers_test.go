@@ -28,7 +28,7 @@ func TestAliasesAreTruncated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := WorkerOf(route.Compile(s, route.Options{}), s.Node("app-1"), time.UnixMilli(2))
+	w := WorkerOf(route.Compile(s, route.Options{}), s.Node("app-1"), ContextsOf(s, s.Node("app-1")), time.UnixMilli(2))
 	if c := w.Contexts[0]; len(c.Aliases) != 100 || c.More != 150 || c.Hosts() != "h0,h1,h2,h3,h4 and 245 more" {
 		t.Errorf("%d aliases, %d more: %s", len(c.Aliases), c.More, c.Hosts())
 	}

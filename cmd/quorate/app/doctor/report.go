@@ -7,9 +7,8 @@ import (
 	"github.com/quorate/quorate/admin/api"
 )
 
-// report collects findings. Its checks can run concurrently.
+// report collects findings. Concurrent checks each get their own; see runConcurrently.
 type report struct {
-	mu       sync.Mutex
 	findings []api.Finding
 }
 
@@ -20,8 +19,6 @@ func (x *report) warn(what, format string, args ...any) { x.add("warn", what, fo
 func (x *report) fail(what, format string, args ...any) { x.add("fail", what, format, args) }
 
 func (x *report) add(result, what, format string, args []any) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
 	x.findings = append(x.findings, api.Finding{Result: result, What: what, Detail: fmt.Sprintf(format, args...)})
 }
 

@@ -141,10 +141,8 @@ func printSettings(w io.Writer, did api.Settings) {
 		from, to := textfmt.Differing(c.From, c.To)
 		fmt.Fprintf(textfmt.Unedited(w), "%-*s   %s -> %s\n", width, c.Key, from, to)
 	}
-	if did.Index > 0 && did.BaseIndex > 0 {
+	if did.Index > 0 {
 		fmt.Fprintf(w, "Applied at index %d.\nTo undo it: quorate config revert --to %d\n", did.Index, did.BaseIndex)
-	} else if did.Index > 0 {
-		fmt.Fprintf(w, "Applied at index %d.\n", did.Index)
 	} else if did.BaseIndex > 0 {
 		fmt.Fprintf(w, "To apply exactly this change, use --if-index %d.\n", did.BaseIndex)
 	}
