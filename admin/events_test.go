@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin/api"
+	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/test/apitest"
 )
 
@@ -89,7 +90,7 @@ func TestWhyRequestRoundTrips(t *testing.T) {
 	full := api.WhyRequest{Host: "shop.example", Path: "/a?b", Cookies: []string{"c=d", "e=f"}, At: "7", Method: "POST", Client: netip.MustParseAddr("10.0.0.1"),
 		Scheme: "http", Port: 8080, Certificate: true}
 	for _, q := range []api.WhyRequest{{}, full} {
-		if got, err := api.ReadQuestion(q.Values()); err != nil || fmt.Sprint(got) != fmt.Sprint(q) {
+		if got, err := api.ReadQuestion(endpoint.EncodeQuery(q)); err != nil || fmt.Sprint(got) != fmt.Sprint(q) {
 			t.Errorf("%+v became %+v, %v", q, got, err)
 		}
 	}

@@ -193,7 +193,6 @@ func TestURLOfAWhyRequestSuppliesTheDefaultScheme(t *testing.T) {
 		}
 		apitest.WantEqual(t, c.url, got, api.WhyRequest{Host: "shop.example", Path: "/a", Scheme: c.want})
 	}
-	apitest.WantEqual(t, "the query without options", (&api.WhyRequest{Path: "/"}).Values().Encode(), "host=&path=%2F")
 }
 
 // Without these limits, a client that stops sending would keep its connection forever.

@@ -151,7 +151,7 @@ func TestStandaloneReplicaFormsCluster(t *testing.T) {
 		r := c.start("lb1", alone)
 		c.awaitReady(r)
 		register(t, r, "w1")
-		if s := r.Status(); !s.Standalone || s.Voters != 1 || s.Wanted != 1 || s.Role != "leader" || r.Address() != "" {
+		if s := r.Status(); !r.standalone || s.Voters != 1 || s.Wanted != 1 || s.Role != "leader" || r.Address() != "" {
 			t.Errorf("%+v", s)
 		}
 		if p := r.Problems(); len(p) != 0 {

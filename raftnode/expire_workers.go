@@ -25,7 +25,7 @@ func (l *leadership) expireWorkers(now time.Time) {
 		return
 	}
 	l.expiryChecked = now
-	reports := l.r.workerReports(now)
+	reports := l.r.workerReports()
 	unreachable := unreachableWorkers(reports, 0)
 	lost := unreachableWorkers(reports, after)
 	since := make(map[fsm.JVMRoute]time.Time)
@@ -55,7 +55,7 @@ func (l *leadership) expireWorkers(now time.Time) {
 
 // workerReports returns the reports of all reachable members, including this replica, with the
 // STATUS ages brought up to date. It returns nil if those members are not a quorum.
-func (r *Replica) workerReports(now time.Time) []Report {
+func (r *Replica) workerReports() []Report {
 	var list []Report
 	for _, m := range r.Members() {
 		if !m.Reachable {

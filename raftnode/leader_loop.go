@@ -167,9 +167,8 @@ func whyUnsupported(s *fsm.State, cmds []fsm.Command) string {
 }
 
 // propose enqueues cmd and waits for its result.
-func (l *leadership) propose(ctx context.Context, cmd fsm.Command, again bool) (fsm.Result, uint64, error) {
-	a := l.awaitResult(l.enqueueProposal(ctx, []fsm.Command{cmd}, again))
-	return a.res, a.index, a.err
+func (l *leadership) propose(cmd fsm.Command) error {
+	return l.awaitResult(l.enqueueProposal(l.ctx, []fsm.Command{cmd}, false)).err
 }
 
 // enqueueProposal queues cmds to be committed in a single entry. The caller must then call
@@ -416,7 +415,7 @@ func (l *leadership) runTicker() {
 		if due := l.committedState().Due(); due > 0 {
 			wait = time.Duration(due-l.clock.timeAt(time.Now())) * time.Millisecond
 			if wait <= 0 {
-				_, _, _ = l.propose(l.ctx, l.r.systemCommand(fsm.OpTick), false)
+				_ = l.propose(l.r.systemCommand(fsm.OpTick))
 				wait = 5 * minWait
 			}
 		}

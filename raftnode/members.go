@@ -67,7 +67,7 @@ func (l *leadership) applyChange(c membership.Change, index uint64, by string) e
 	// docs/decisions/0041-ban-before-removal.md.
 	bar := l.r.FromSystem(fsm.BanReplica(c.ID, l.r.peers.nameOf(c.ID)))
 	bar.Source = cmp.Or(by, bar.Source)
-	if _, _, err := l.propose(l.ctx, bar, false); err != nil {
+	if err := l.propose(bar); err != nil {
 		return err
 	}
 	return l.waitFuture(l.r.raft.RemoveServer(id, index, enqueue))

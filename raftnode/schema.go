@@ -121,7 +121,7 @@ func (l *leadership) raiseSchema(now time.Time) {
 	if !isDue {
 		return
 	}
-	if _, _, err := l.propose(l.ctx, cmd, false); err != nil && l.ctx.Err() == nil {
+	if err := l.propose(cmd); err != nil && l.ctx.Err() == nil {
 		l.r.log.Debug("failed to upgrade the log schema", "error", err)
 	}
 }

@@ -20,8 +20,8 @@ type Credentials = transport.Credentials
 func NewSecret() Secret { return transport.NewSecret() }
 
 // ReadSecretFile reads a secret file. It returns an error if users other than the owner can write
-// the file, and a warning if they can read it.
-func ReadSecretFile(path string) (all []Secret, warning string, err error) {
+// the file. Package config warns if they can read it.
+func ReadSecretFile(path string) (all []Secret, err error) {
 	return transport.ReadSecretFile(path)
 }
 

@@ -17,8 +17,7 @@ import (
 type Status struct {
 	ClusterID   string   // empty until this replica belongs to a cluster
 	Waiting     *Waiting // nil before the first bootstrap attempt and after joining a cluster
-	Standalone  bool
-	Leader      string // leader's ID, or "" if there is none
+	Leader      string   // leader's ID, or "" if there is none
 	LeaderName  string
 	LeaderSince time.Time // when the leader was elected; zero without a leader
 	LostSince   time.Time // when the leader was lost; zero if there is a leader
@@ -45,7 +44,6 @@ func (r *Replica) Status() Status {
 	a := r.State()
 	s := Status{
 		ClusterID:    r.ClusterID(),
-		Standalone:   r.standalone,
 		Wanted:       r.wantedVoters(),
 		Role:         "follower",
 		AppliedIndex: a.Index,

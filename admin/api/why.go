@@ -146,11 +146,3 @@ func SplitURL(text string) (scheme, host, path string, ok bool) {
 	}
 	return scheme, u.Host, path, true
 }
-
-// Values encodes q as the query parameters of GET /api/v1/why.
-func (q *WhyRequest) Values() url.Values {
-	v := endpoint.EncodeQuery(*q)
-	v.Set("host", q.Host)
-	v.Set("path", q.Path)
-	return v
-}

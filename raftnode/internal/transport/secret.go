@@ -75,27 +75,24 @@ func ParseSecrets(text string) ([]Secret, error) {
 }
 
 // ReadSecretFile reads a secret file. It returns an error if users other than the owner can write
-// the file, and a warning if they can read it.
-func ReadSecretFile(path string) (all []Secret, warning string, err error) {
+// the file. Package config warns if they can read it.
+func ReadSecretFile(path string) (all []Secret, err error) {
 	text, err := textfile.Text(path)
 	if err != nil {
-		return nil, "", fmt.Errorf("secret file: %w", err)
+		return nil, fmt.Errorf("secret file: %w", err)
 	}
 	mode, err := fsutil.Permissions(path)
 	if err != nil {
-		return nil, "", fmt.Errorf("secret file: %w", err)
+		return nil, fmt.Errorf("secret file: %w", err)
 	}
 	invalid := func(err error) error {
 		return fmt.Errorf("secret file %w", &textfile.ContentError{Path: path, Err: err})
 	}
 	if mode&0o022 != 0 {
-		return nil, "", invalid(fmt.Errorf("mode %04o: writable by other users; run %s", mode, fsutil.RestrictCommand(path)))
-	}
-	if mode&0o044 != 0 {
-		warning = fmt.Sprintf("secret file %s: mode %04o: readable by other users; run %s", path, mode, fsutil.RestrictCommand(path))
+		return nil, invalid(fmt.Errorf("mode %04o: writable by other users; run %s", mode, fsutil.RestrictCommand(path)))
 	}
 	if all, err = ParseSecrets(string(text)); err != nil {
-		return nil, "", invalid(err)
+		return nil, invalid(err)
 	}
-	return all, warning, nil
+	return all, nil
 }

@@ -114,7 +114,7 @@ func TestSecretFileCanBeUTF16(t *testing.T) {
 		t.Fatal(err)
 	}
 	testenv.Chmod(t, path, 0o600)
-	if got, _, err := ReadSecretFile(path); err != nil || len(got) != 1 || got[0] != s {
+	if got, err := ReadSecretFile(path); err != nil || len(got) != 1 || got[0] != s {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
@@ -122,15 +122,15 @@ func TestSecretFileCanBeUTF16(t *testing.T) {
 func TestReadSecretFile(t *testing.T) {
 	s := NewSecret()
 	for _, c := range []struct {
-		mode             os.FileMode
-		warning, refusal string
+		mode    os.FileMode
+		refusal string
 	}{
-		{0o600, "", ""},
-		{0o400, "", ""},
-		{0o640, "readable by other users", ""},
-		{0o444, "readable by other users", ""},
-		{0o620, "", "writable by other users"},
-		{0o602, "", "writable by other users"},
+		{0o600, ""},
+		{0o400, ""},
+		{0o640, ""},
+		{0o444, ""},
+		{0o620, "writable by other users"},
+		{0o602, "writable by other users"},
 	} {
 		t.Run(fmt.Sprintf("%04o", c.mode), func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "secret")
@@ -138,7 +138,7 @@ func TestReadSecretFile(t *testing.T) {
 				t.Fatal(err)
 			}
 			testenv.Chmod(t, path, c.mode)
-			got, warning, err := ReadSecretFile(path)
+			got, err := ReadSecretFile(path)
 			if c.refusal != "" {
 				if err == nil || !strings.Contains(err.Error(), c.refusal) {
 					t.Fatalf("got %v, want it to say %q", err, c.refusal)
@@ -148,12 +148,9 @@ func TestReadSecretFile(t *testing.T) {
 			if err != nil || len(got) != 1 || got[0] != s {
 				t.Errorf("got %v, %v", got, err)
 			}
-			if (warning == "") != (c.warning == "") || !strings.Contains(warning, c.warning) {
-				t.Errorf("warning %q, want %q", warning, c.warning)
-			}
 		})
 	}
-	if _, _, err := ReadSecretFile(filepath.Join(t.TempDir(), "none")); err == nil {
+	if _, err := ReadSecretFile(filepath.Join(t.TempDir(), "none")); err == nil {
 		t.Error("read a file that is not there")
 	}
 }

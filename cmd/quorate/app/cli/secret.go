@@ -34,7 +34,7 @@ Warning: anyone who has the secret can join the cluster.`,
 				if info, err := os.Stat(out); err == nil && info.IsDir() {
 					return exit.Usagef("--out: %s is a directory; specify a file", out)
 				}
-				if _, _, err := raftnode.ReadSecretFile(out); err != nil {
+				if _, err := raftnode.ReadSecretFile(out); err != nil {
 					return err
 				}
 				fmt.Fprintf(g.Stdout, "%s already exists and was kept.\n", out)

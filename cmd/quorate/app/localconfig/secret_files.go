@@ -85,14 +85,7 @@ func ReadKeyFile[T any](key, file string, read func(file string) (T, error)) (T,
 
 // ClusterSecrets reads cluster.secret_file. It returns nil if the key is not set.
 func ClusterSecrets(c *config.Config) ([]raftnode.Secret, error) {
-	return readSecretsFile("cluster.secret_file", c.Cluster.SecretFile)
-}
-
-func readSecretsFile(key, file string) ([]raftnode.Secret, error) {
-	return ReadKeyFile(key, file, func(file string) ([]raftnode.Secret, error) {
-		secrets, _, err := raftnode.ReadSecretFile(file) // package config has already warned about unsafe file permissions
-		return secrets, err
-	})
+	return ReadKeyFile("cluster.secret_file", c.Cluster.SecretFile, raftnode.ReadSecretFile)
 }
 
 // MCMPTokens reads mcmp.tokens_file, and returns its lines in canonical form.
@@ -175,7 +168,7 @@ func ACMEKeyring(c *config.Config) (*autotls.Keyring, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := readSecretsFile("acme.key_file", c.ACME.KeyFile)
+	own, err := ReadKeyFile("acme.key_file", c.ACME.KeyFile, raftnode.ReadSecretFile)
 	var secrets [][32]byte
 	for _, secret := range append(cluster, own...) {
 		secrets = append(secrets, secret)

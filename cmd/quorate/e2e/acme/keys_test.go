@@ -68,7 +68,7 @@ func TestACMEPrivateKeysAreNeverInClear(t *testing.T) {
 
 	saved, err := raftnode.ReadApplied(bytes.NewReader(places[backup]))
 	c.Must(err)
-	secrets, _, err := raftnode.ReadSecretFile(c.Secret)
+	secrets, err := raftnode.ReadSecretFile(c.Secret)
 	c.Must(err)
 	for _, host := range []string{"", acmeHost} {
 		encrypted := saved.State.ACMERecord(host).Key
