@@ -173,6 +173,21 @@ func TestSearchSaysWhyItHasEnded(t *testing.T) {
 	}
 }
 
+func TestUntilFindsARequestThatEndedLater(t *testing.T) {
+	s, _ := newSource(t, 20_000)
+	lines := make([]string, 20_000)
+	for second := range lines {
+		lines[second] = strings.Repeat(lineAt(second, ""), 10)
+	}
+	lines[15_100] = lineAt(15_000, `,"duration":100`)
+	if err := os.WriteFile(s.AccessLog, []byte(strings.Join(lines[14_000:], "")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if ids, _ := search(t, s, "slower=2s&until=4999s"); ids != "r15000" {
+		t.Errorf("got %q", ids)
+	}
+}
+
 func TestSearchEndsWithItsContext(t *testing.T) {
 	s, memory := newSource(t, 100)
 	writeLog(t, s.AccessLog, 0, 99, nil)

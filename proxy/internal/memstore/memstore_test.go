@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 const testLimit = 1 << 20
@@ -38,6 +40,15 @@ func TestReservedMemoryKeepsItemsOut(t *testing.T) {
 	s.Put(keyOf(1), "value", 0)
 	if s.Get(keyOf(1)) == nil {
 		t.Error("the freed memory is not used")
+	}
+}
+
+func TestKeyOutlivesItsRequestBuffer(t *testing.T) {
+	s, buffer := New(testLimit), []byte("1")
+	s.Put(Key{Kind: File, Path: bytesconv.UnsafeString(buffer)}, "value", 0)
+	buffer[0] = '2'
+	if s.Get(keyOf(1)) == nil {
+		t.Error("the item is lost")
 	}
 }
 
