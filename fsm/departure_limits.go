@@ -33,7 +33,7 @@ type departureRecords struct {
 }
 
 func newDepartureRecords() departureRecords {
-	return departureRecords{byWorker: cow.NewTree[record[departureList]](), byTime: cow.TimeIndex{cow.NewTree[string]()}, bySize: cow.NewTree[JVMRoute]()}
+	return departureRecords{byWorker: cow.NewTree[record[departureList]](), byTime: cow.TimeIndex{Tree: cow.NewTree[string]()}, bySize: cow.NewTree[JVMRoute]()}
 }
 
 func (r *departureRecords) freeze() {

@@ -139,10 +139,10 @@ func emptyState() *State {
 		byOrigin:         cow.NewTree[JVMRoute](),
 		members:          cow.NewTree[int](),
 		tallies:          cow.NewTree[tally](),
-		removed:          cow.TimeIndex{cow.NewTree[string]()},
-		lingering:        cow.TimeIndex{cow.NewTree[string]()},
-		tombstonesByTime: cow.TimeIndex{cow.NewTree[string]()},
-		orphanedIntents:  cow.TimeIndex{cow.NewTree[string]()},
+		removed:          cow.TimeIndex{Tree: cow.NewTree[string]()},
+		lingering:        cow.TimeIndex{Tree: cow.NewTree[string]()},
+		tombstonesByTime: cow.TimeIndex{Tree: cow.NewTree[string]()},
+		orphanedIntents:  cow.TimeIndex{Tree: cow.NewTree[string]()},
 	}
 }
 
