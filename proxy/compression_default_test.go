@@ -64,7 +64,7 @@ func TestAssetsAreCompressedOnceForAllProtocols(t *testing.T) {
 	hasCoding := func(target, want string) bool {
 		body, _ := content(target)
 		isCompressed := true
-		for _, s := range r.requestAllWays("GET", target, "", "accept-encoding: gzip, br") {
+		for _, s := range r.requestAllWays("GET", target, "", "accept-encoding: gzip, "+want) {
 			h := s.responseHeader
 			if s.target != target || h("Vary") != "Accept-Encoding" || decompress(t, h("Content-Encoding"), s.body) != body {
 				t.Fatalf("%s for %s: status %d, Vary %q, Content-Encoding %q", s.way, target, s.status, h("Vary"), h("Content-Encoding"))
@@ -74,9 +74,13 @@ func TestAssetsAreCompressedOnceForAllProtocols(t *testing.T) {
 		return isCompressed
 	}
 	for _, path := range []string{"/5000", "/5001", "/70000", "/70001"} {
-		testenv.Eventually(t, path+" is sent with Brotli", func() bool { return hasCoding(path+"?a", "br") })
-		hasCoding(path+"?b", "")
+		reused := r.compressor.Counts.Reused.Load()
+		testenv.Eventually(t, path+" is sent from the store", func() bool {
+			return hasCoding(path+"?a", "gzip") && r.compressor.Counts.Reused.Load() > reused
+		})
+		hasCoding(path+"?b", "gzip")
 	}
+	testenv.Eventually(t, "a body is sent with Brotli", func() bool { return hasCoding("/5000?a", "br") })
 }
 
 func TestOnlyAssetsAreCompressedByDefault(t *testing.T) {
