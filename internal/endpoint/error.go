@@ -40,7 +40,7 @@ type Code string
 const (
 	InvalidRequest    Code = "invalid_request"
 	UnknownParameter  Code = "unknown_parameter"
-	UnknownField Code = "unknown_field"
+	UnknownField      Code = "unknown_field"
 	BodyTooLarge      Code = "body_too_large"
 	MaskedSecret      Code = "masked_secret"
 	Unauthorized      Code = "unauthorized"
