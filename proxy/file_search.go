@@ -18,6 +18,8 @@ type fileSearch struct {
 	kind     route.FileKind
 	key      uint64 // see searchMemory
 
+	isExcused bool // the borrower's 404 does not count against its version
+
 	supplier *route.Node   // the lender to ask first, or nil
 	lenders  []*route.Node // all lenders, in order
 	position int           // of the next one to ask
@@ -36,13 +38,13 @@ const maxSearchTime = 2 * time.Second
 func (s *dispatch) beginSearch(d *route.Decision, kind route.FileKind) bool {
 	x := s.x
 	now := time.Now()
-	limit := d.Context.LendersAllowed(kind, now.UnixNano())
+	lenders := x.p.table.Load().LendersFor(&x.facts, d)
+	limit := lenders.Allowed(kind)
 	if limit == 0 {
 		return false
 	}
-	lenders := x.p.table.Load().LendersFor(&x.facts, d)
 	count, fingerprint := lenders.Fingerprint()
-	key := searchKey(x.facts.Host(), x.facts.Path.Match, fingerprint)
+	key := searchKey(x.fileKey(), fingerprint)
 	position := x.p.searches.positionOf(key, count, now)
 	if position >= count {
 		return false
@@ -53,7 +55,7 @@ func (s *dispatch) beginSearch(d *route.Decision, kind route.FileKind) bool {
 		x.p.searches.remember(key, count, now)
 		return false
 	}
-	s.search = &fileSearch{borrower: *d, kind: kind, key: key,
+	s.search = &fileSearch{borrower: *d, kind: kind, key: key, isExcused: d.ExcusesMissingFile(kind),
 		supplier: lenders.LastSupplier(), lenders: order, position: position, asked: []*route.Node{d.Node}, left: limit,
 		deadline: parking.Earliest(now.Add(maxSearchTime), x.timing.deadline), requestDeadline: x.timing.deadline}
 	return true
@@ -132,11 +134,25 @@ func (s *dispatch) isSearchOverdue() bool {
 func (s *dispatch) acceptLoan(d *route.Decision) {
 	x, f := s.x, s.search
 	x.timing.deadline = f.requestDeadline
-	f.borrower.Context.NoteLoan(f.kind, d.Node)
+	now := time.Now()
+	f.borrower.Context.NoteLoan(f.kind, d, now.UnixNano())
+	x.p.searches.noteLent(x.fileKey())
 	if d.Node != f.supplier { // the next search for this file begins here, whichever worker lacks it
-		x.p.searches.remember(f.key, f.position, time.Now())
+		x.p.searches.remember(f.key, f.position, now)
 	}
 	x.p.stats.counts.Add(x.shard, countFilesLent, 1)
+}
+
+// hidesNotFound reports whether an attempt that has ended with err got a 404 that deployments must ignore. Of a request
+// with a search, they count the first 404 unless it is excused, and otherwise the second.
+func (s *dispatch) hidesNotFound(err *attemptError) bool {
+	switch {
+	case s.search == nil:
+		return false
+	case err != nil:
+		return err.kind == failedNoFile && s.search.isExcused
+	}
+	return s.x.result.status == http.StatusNotFound && !s.search.isExcused
 }
 
 // endLenderAttempt is the counterpart of endAttempt for a lender of which the client has received nothing. That is no

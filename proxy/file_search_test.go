@@ -35,6 +35,7 @@ func serveVersion(text string) func(net.Conn, *receivedRequest) bool {
 
 // startVersions registers the workers a, b, c and so on. Each has the files whose names contain its version.
 func (r *rig) startVersions(versions ...string) (workers []*worker) {
+	r.clock = time.Now().UnixMilli() // a recent start is a sign of a deployment
 	for i, version := range versions {
 		workers = append(workers, startWorker(r.t, serveVersion(version)))
 		r.register(string(rune('a'+i)), workers[i])
@@ -113,10 +114,14 @@ func TestNotFoundThatReplacesACookieReachesTheClient(t *testing.T) {
 func TestLenderMustRespondWithTheFile(t *testing.T) {
 	for response, want := range map[string]int{
 		"206 Partial Content\r\nContent-Range: bytes 0-0/9": 206,
-		"304 Not Modified":                     304,
-		"200 OK\r\nVary: Accept-Encoding":      200,
-		"200 OK\r\nContent-Type: text/HTML":    404,
-		"200 OK\r\nVary: Origin, Cookie":       404,
+		"304 Not Modified":                         304,
+		"200 OK\r\nVary: Accept-Encoding":          200,
+		"200 OK\r\nContent-Type: text/HTML":        404,
+		"200 OK\r\nVary: Origin, Cookie":           404,
+		"200 OK\r\nContent-Type: application/json": 404,
+		"200 OK\r\nCache-Control: private":         404,
+		"200 OK\r\nCache-Control: no-store":        404,
+		"200 OK\r\nCache-Control: private, no-store\r\nLast-Modified: Sat, 09 Jan 2027 10:00:00 GMT": 200,
 		"302 Found\r\nLocation: /login":        404,
 		"401 Unauthorized":                     404,
 		"500 Internal Server Error":            404,
@@ -322,31 +327,51 @@ func TestFileIsLentOverHTTP2(t *testing.T) {
 	}
 }
 
-func TestBorrowedFilesCountAgainstAVersionOnlyIfItHasNone(t *testing.T) {
+// countedRequests returns how many requests of the workers have counted for their versions since the last call.
+func (r *rig) countedRequests(names ...string) (n int) {
+	testenv.Eventually(r.t, "nothing is in flight", func() bool { return r.stats.inFlight() == 0 })
+	for _, name := range names {
+		others, newSessions := r.contextOf(name).TakeOutcomes()
+		n += int(others.Requests + newSessions.Requests)
+	}
+	return n
+}
+
+func TestBorrowedFilesCountAgainstAVersionUnlessItHasRenamedFiles(t *testing.T) {
+	r := startProxy(t, nil)
+	r.startVersions("v1", "v2", "v1")
+	// Round-robin sends one request of each round to a.
+	wantCounted := func(when, path string, rounds, want int) {
+		t.Helper()
+		r.countedRequests("a")
+		for range 3 * rounds {
+			r.get(path).want(t, 200, "script")
+		}
+		if got := r.countedRequests("a"); got != want {
+			t.Errorf("%s: %d requests count, want %d", when, got, want)
+		}
+	}
+	wantCounted("at first", "/v2.js", 6, 1)
+	wantCounted("with a script that all have", "/v1-v2.js", 1, 1)
+	wantCounted("after a script that all have", "/v2.js", 1, 1)
+	wantCounted("with a renamed image", "/v1.png", 2, 2)
+	wantCounted("after a renamed image", "/v2.js", 1, 1)
+	wantCounted("with a renamed script", "/v1.js", 2, 2) // c lends it, and a serves it
+	wantCounted("after a renamed script", "/v2.js", 51, 1)
+}
+
+func TestMissingFileOfASessionCountsOnce(t *testing.T) {
 	r := startProxy(t, nil)
 	r.startVersions("v1", "v2")
-	counted := func() int64 {
-		testenv.Eventually(t, "nothing is in flight", func() bool { return r.stats.inFlight() == 0 })
-		others, _ := r.contextOf("a").TakeOutcomes()
-		return int64(others.Requests)
-	}
-	for range 50 {
-		r.get("/v2.js", sessionOfA).want(t, 200, "script")
-	}
-	if r.contextOf("a").LacksAllFiles(route.Image) || counted() != 0 {
-		t.Error("the first loans count")
-	}
 	r.get("/v2.js", sessionOfA).want(t, 200, "script")
-	if counted() != 1 {
-		t.Error("the 404 of a worker without any script does not count")
+	if got := r.countedRequests("a", "b"); got != 1 {
+		t.Errorf("a lent file counts %d times", got)
 	}
-	r.get("/v1.png", sessionOfA)
-	if !r.contextOf("a").LacksAllFiles(route.Script) {
-		t.Error("an image of its own excuses the lack of all scripts")
-	}
-	r.get("/v1.js", sessionOfA)
-	if r.contextOf("a").LacksAllFiles(route.Script) {
-		t.Error("a script of its own does not count")
+	for _, headers := range [][]string{{sessionOfA}, nil} {
+		r.get(fmt.Sprintf("/gone%d.js", len(headers)), headers...).want(t, 404, "missing")
+		if got := r.countedRequests("a", "b"); got != 1 {
+			t.Errorf("with %q, a file that nobody has counts %d times", headers, got)
+		}
 	}
 }
 

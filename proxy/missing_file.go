@@ -32,8 +32,8 @@ func (a *attempt) checkForMissingFile() (mustDiscard bool) {
 			return false
 		}
 		return x.dispatch.beginSearch(d, kind)
-	case d.Context.HasBorrowed() && x.hasFile():
-		d.Context.NoteOwnFile(route.FileKindOf(x.facts.Path.Match))
+	case d.Context.HasBorrowed() && x.p.searches.wasLent(x.fileKey()) && x.hasFile():
+		d.Context.NoteRenamedFile(route.FileKindOf(x.facts.Path.Match))
 	}
 	return false
 }
@@ -67,19 +67,21 @@ func (x *exchange) replacesClientCookie() bool {
 	return false
 }
 
-// hasFile reports whether the response in x.resp is the requested file. HTML is not: it is a login form or the start
-// page of a single-page application, which servers send with 200.
+// hasFile reports whether the response in x.resp is the requested file. HTML and JSON are not: they are a login form,
+// an error message or the start page of a single-page application, which servers send with 200.
 func (x *exchange) hasFile() bool {
 	switch x.resp.Status {
 	case http.StatusOK, http.StatusPartialContent, http.StatusNotModified:
-		return !x.responseMentions("Content-Type", "html")
+		return !x.responseMentions("Content-Type", "html", "json")
 	}
 	return false
 }
 
 // isLoanAcceptable reports whether a lender's response is the file, and does not depend on what its request lacked.
+// Security filters mark even static files as private or no-store, but those have a date.
 func (x *exchange) isLoanAcceptable() bool {
-	return x.hasFile() && !x.responseMentions("Vary", "cookie", "authorization", "*")
+	isPersonal := x.responseMentions("Cache-Control", "private", "no-store") && !x.responseMentions("Last-Modified", "gmt")
+	return x.hasFile() && !isPersonal && !x.responseMentions("Vary", "cookie", "authorization", "*")
 }
 
 // responseMentions reports whether a header of x.resp contains one of the texts, which are in lower case.

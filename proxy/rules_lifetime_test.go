@@ -47,3 +47,14 @@ func TestWorkerErrorGetsNoLifetimeFromARule(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorDoesNotGetALifetimeForNginx(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("a", startWorker(t, serveOnlyRoot("a")))
+	r.setRules(fsm.Rule{ResponseHeaders: fsm.HeaderChanges{Set: []fsm.Header{{Name: "X-Accel-Expires", Value: "999"}}}})
+	for target, want := range map[string]string{"/": "999", "/gone": "0"} {
+		if got := r.get(target).Header.Get("X-Accel-Expires"); got != want {
+			t.Errorf("%s: got %q, want %q", target, got, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package proxy
 import (
 	"hash/maphash"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/proxy/route"
@@ -14,6 +15,8 @@ import (
 type searchMemory struct {
 	mu    sync.Mutex
 	slots [1024]searchProgress
+
+	lent [1024]atomic.Uint64 // the fileKey of recently lent files
 }
 
 type searchProgress struct {
@@ -24,10 +27,21 @@ type searchProgress struct {
 
 var searchSeed = maphash.MakeSeed()
 
-// searchKey identifies a file together with its lenders, so that the searches start again when those change. It
-// ignores the query, which is often different in each request.
-func searchKey(host, path string, lenders uint64) uint64 {
-	return maphash.Comparable(searchSeed, [...]uint64{maphash.String(searchSeed, host), maphash.String(searchSeed, path), lenders})
+// fileKey identifies the requested file. It ignores the query, which is often different in each request.
+func (x *exchange) fileKey() uint64 {
+	return maphash.Comparable(searchSeed, [...]string{x.facts.Host(), x.facts.Path.Match})
+}
+
+// searchKey identifies a file together with its lenders, so that the searches start again when those change.
+func searchKey(file, lenders uint64) uint64 {
+	return maphash.Comparable(searchSeed, [...]uint64{file, lenders})
+}
+
+func (m *searchMemory) noteLent(file uint64) { m.lent[file%uint64(len(m.lent))].Store(file) }
+
+// wasLent reports whether some worker has recently lacked a file that another had.
+func (m *searchMemory) wasLent(file uint64) bool {
+	return m.lent[file%uint64(len(m.lent))].Load() == file
 }
 
 // positionOf returns the index of the lender with which a search begins, or their count if all have just lacked the file.

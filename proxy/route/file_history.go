@@ -11,9 +11,10 @@ type fileHistory struct {
 	started     atomic.Int64 // when the run began; 0 if that was before this replica knew the worker
 	lastVisitor atomic.Int64 // when the worker last got a new session that was not a tester's
 	supplier    atomic.Int64 // 1 + the Number of the worker that last lent a file to this one, or 0
+	lastLoan    atomic.Int64 // when that was
 
-	// borrowed has one byte for each FileKind: how many such files the worker has borrowed since it served one itself.
-	borrowed atomic.Uint64
+	// excuses has, for each FileKind, how many more than firstExcuses of the worker's 404s may still be excused.
+	excuses [Image + 1]atomic.Int32
 
 	// Images are often data, such as avatars, so that there is no end to the missing ones. They must not use
 	// up the searches for scripts.
@@ -28,7 +29,9 @@ func (h *fileHistory) beginRun(isKnownWorker bool) {
 	}
 	h.lastVisitor.Store(0)
 	h.supplier.Store(0)
-	h.borrowed.Store(0)
+	for kind := range h.excuses {
+		h.excuses[kind].Store(0)
+	}
 }
 
 // NoteVisitor records that the version of d.Node is public, if the request shows that.
@@ -38,35 +41,36 @@ func (d *Decision) NoteVisitor(f *Request) {
 	}
 }
 
-// excusedLoans is how many files of one kind a worker can borrow in a row before that counts against its version.
-// A version whose files only have other names serves one of its own long before.
-const excusedLoans = 50
+// A version that lacks a file is healthy only if it has the file under another name. The evidence for that is a
+// renamed file: a file that this worker has and another lacks. These are the numbers of loans of one FileKind that do
+// not count against a worker's version.
+const (
+	firstExcuses        = 5
+	excusesAfterRenamed = 50
+)
 
-func (h *fileHistory) borrowedInARow(kind FileKind) uint8 {
-	return uint8(h.borrowed.Load() >> (8 * kind))
+// ExcusesMissingFile reports whether the judgement of a deployment must ignore that d.Node lacks a file, because the page
+// probably came from another version. A session or a rollout keeps a client on one version, so there it did not.
+func (d *Decision) ExcusesMissingFile(kind FileKind) bool {
+	return !d.Sticky && d.assignment.trial == nil && d.Context.files.excuses[kind].Load() > -firstExcuses
 }
 
-// NoteLoan records that another worker has supplied a file that c lacks.
-func (c *Context) NoteLoan(kind FileKind, lender *Node) {
-	c.files.supplier.Store(lender.Number + 1)
-	if old := c.files.borrowed.Load(); uint8(old>>(8*kind)) < excusedLoans {
-		c.files.borrowed.Store(old + 1<<(8*kind))
+// NoteLoan records that the worker of lender has supplied a file that c lacks.
+func (c *Context) NoteLoan(kind FileKind, lender *Decision, now int64) {
+	c.files.supplier.Store(lender.Node.Number + 1)
+	c.files.lastLoan.Store(now)
+	if excuses := &c.files.excuses[kind]; excuses.Load() > -firstExcuses {
+		excuses.Add(-1)
 	}
+	lender.Context.NoteRenamedFile(kind)
 }
 
-// HasBorrowed reports whether NoteOwnFile can have an effect.
-func (c *Context) HasBorrowed() bool { return c.files.borrowed.Load() != 0 }
+// HasBorrowed reports whether another worker has supplied a file that c lacks, since c started.
+func (c *Context) HasBorrowed() bool { return c.files.supplier.Load() != 0 }
 
-// NoteOwnFile records that the worker has served a file itself.
-func (c *Context) NoteOwnFile(kind FileKind) {
-	if c.files.borrowedInARow(kind) > 0 {
-		c.files.borrowed.And(^(0xff << (8 * kind)))
-	}
-}
-
-// LacksAllFiles reports whether the worker's version seems to have no files of a kind, although another version has.
-func (c *Context) LacksAllFiles(kind FileKind) bool {
-	return c.files.borrowedInARow(kind) >= excusedLoans
+// NoteRenamedFile records that the worker has served a file that another worker lacks.
+func (c *Context) NoteRenamedFile(kind FileKind) {
+	c.files.excuses[kind].Store(excusesAfterRenamed - firstExcuses)
 }
 
 // The limits on the load that missing files cause.
@@ -90,15 +94,27 @@ func (h *fileHistory) fruitless(kind FileKind) *periodCount {
 // NoteFruitlessSearch records that no lender has supplied a file that c lacks.
 func (c *Context) NoteFruitlessSearch(kind FileKind, now int64) { c.files.fruitless(kind).add(now) }
 
-// LendersAllowed returns how many workers may be asked for a file that c lacks.
-func (c *Context) LendersAllowed(kind FileKind, now int64) int {
-	switch {
-	case c.files.fruitless(kind).at(now) < maxFruitless:
+// Allowed returns how many lenders may be asked for a file. Without a sign of a deployment, the file is probably missing
+// everywhere, so one fruitless search in a SearchPeriod is enough to notice a deployment that has given no sign.
+func (l *Lenders) Allowed(kind FileKind) int {
+	switch fruitless := l.borrower.Context.files.fruitless(kind).at(l.now); {
+	case fruitless > 0 && !l.showDeployment():
+		return 0
+	case fruitless < maxFruitless:
 		return MaxLenders
 	case kind == Image:
 		return 0
 	}
 	return maxLendersAfterMany
+}
+
+// showDeployment reports whether there is a rollout, or a worker has recently started or borrowed a file.
+func (l *Lenders) showDeployment() bool {
+	latest := l.borrower.Context.files.lastLoan.Load()
+	for c := range l.all {
+		latest = max(latest, c.startedAt())
+	}
+	return l.borrower.assignment.trial != nil || l.now-latest < lendingTime
 }
 
 // A periodCount counts the events of a SearchPeriod, which begins with the first of them.

@@ -165,23 +165,55 @@ func TestVersionOfARolloutLendsOnlyOnceItIsReleased(t *testing.T) {
 	want(w, "rolled back from 5%", "w1", old)
 }
 
+// searchFromW1 returns the decision for a request of a session on w1, and its lenders.
+func (w *fixture) searchFromW1() (*Decision, *Lenders) {
+	f := pathRequest("/shop/app.js", "JSESSIONID=a.w1")
+	f.Now = time.Now().UnixNano()
+	d := Decide(w.table, f)
+	return &d, new(w.table.LendersFor(f, &d))
+}
+
 func TestFruitlessSearchesRestrictLaterOnes(t *testing.T) {
-	var c Context
-	now := time.Now().UnixNano()
-	for range maxFruitless {
-		c.NoteFruitlessSearch(Image, now)
-	}
-	if images, scripts := c.LendersAllowed(Image, now), c.LendersAllowed(Script, now); images != 0 || scripts != MaxLenders {
-		t.Errorf("after missing images: %d for an image and %d for a script", images, scripts)
-	}
-	for range maxFruitless {
-		c.NoteFruitlessSearch(Font, now)
-	}
-	if got := c.LendersAllowed(Script, now); got != maxLendersAfterMany {
-		t.Errorf("after missing fonts: %d for a script", got)
-	}
-	if got := c.LendersAllowed(Image, now+int64(SearchPeriod)); got != MaxLenders {
-		t.Errorf("in the next period: %d for an image", got)
+	synctest.Test(t, func(t *testing.T) {
+		w := startShops(t, 2)
+		searchInVain := func(kind FileKind, count int) {
+			d, _ := w.searchFromW1()
+			for range count {
+				d.Context.NoteFruitlessSearch(kind, time.Now().UnixNano())
+			}
+		}
+		want := func(when string, kind FileKind, want int) {
+			t.Helper()
+			_, lenders := w.searchFromW1()
+			if got := lenders.Allowed(kind); got != want {
+				t.Errorf("%s: %d lenders for kind %d, want %d", when, got, kind, want)
+			}
+		}
+		w.redeployShop(t, "w2")
+		searchInVain(Image, maxFruitless)
+		want("after missing images", Image, 0)
+		want("after missing images", Script, MaxLenders)
+		searchInVain(Font, maxFruitless)
+		want("after missing fonts", Script, maxLendersAfterMany)
+		synctest.Sleep(SearchPeriod)
+		want("in the next period", Image, MaxLenders)
+
+		synctest.Sleep(time.Hour)
+		want("without a deployment", Script, MaxLenders)
+		searchInVain(Script, 1)
+		want("without a deployment, after a missing script", Script, 0)
+		d, lenders := w.searchFromW1()
+		d.Context.NoteLoan(Image, new(lenders.DecideFor(w.table.Node("w2"))), time.Now().UnixNano())
+		want("after a loan", Script, MaxLenders)
+	})
+}
+
+func TestRolloutExcusesNoMissingFile(t *testing.T) {
+	for want, w := range map[bool]*fixture{true: startShops(t, 2), false: startRollout(t, 1)} {
+		d := Decide(w.table, pathRequest("/shop/app.js"))
+		if got := d.ExcusesMissingFile(Script); got != want {
+			t.Errorf("got %t, want %t", got, want)
+		}
 	}
 }
 

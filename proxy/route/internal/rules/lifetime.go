@@ -12,7 +12,7 @@ import (
 // itself already has no-store, and the rule's changes are dropped. A worker's error can have a lifetime of its own
 // that the rule was meant to override, so there they are replaced.
 
-var lifetimeHeaders = []string{"Cache-Control", "CDN-Cache-Control", "Expires", "Surrogate-Control"}
+var lifetimeHeaders = []string{"Cache-Control", "CDN-Cache-Control", "Expires", "Surrogate-Control", "X-Accel-Expires"}
 
 // isLifetime reports whether h changes a header that tells caches how long to keep a response. That includes those for
 // one CDN, such as Cloudflare-CDN-Cache-Control (RFC 9213).
@@ -42,7 +42,7 @@ func (m *Matched) ReplaceLifetimeChanges(v *ruletext.Values) {
 			continue
 		}
 		m.Response[i] = &rewrite.Header{Name: h.Name, Drop: true, Lines: noStore}
-		if h.Covers("Expires") {
+		if h.Covers("Expires") || h.Covers("X-Accel-Expires") {
 			m.Response[i].Lines = expired
 		}
 	}
