@@ -60,7 +60,7 @@ func TestOnlySiteAtAPathHasAllOfItsTraffic(t *testing.T) {
 func TestReasonOfAnOutageMentionsNeitherErrorsNorALastResort(t *testing.T) {
 	a := application{State: appDegraded, notes: []workerNote{{route: "w1", cause: "ejected", lastResort: true}}}
 	wantEqual(t, "degraded", a.Reason(), "w1 is ejected; traffic continues because no other worker is available")
-	a.State, a.Unavailable, a.failing = appDown, &api.Unavailable{}, &verdict{FailingApplication: api.FailingApplication{Requests: 10, Errors: 10}, level: errorrate.Failing}
+	a.State, a.Unavailable, a.failing = appDown, &api.Unavailable{}, &verdict{Requests: 10, Errors: 10, level: errorrate.Failing}
 	wantEqual(t, "down", a.Reason(), "w1 is ejected")
 }
 

@@ -47,7 +47,7 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		recent := api.RecentTraffic{Applications: map[string]api.RecentRate{"/shop": {Rate: rate, Failing: []string{"app-1"}}}}
 		var failing []verdict
 		if c.name == "many errors" {
-			failing = []verdict{{FailingApplication: api.FailingApplication{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}}, level: errorrate.Failing}}
+			failing = []verdict{{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}, level: errorrate.Failing}}
 		}
 		if c.name == "affected" {
 			failing = verdictsOf(&api.Status{Workers: api.WorkerSums{Affected: []api.FailingApplication{{Context: "/shop", Requests: 100, Errors: 61, Cause: outcome.Abandoned}}}})

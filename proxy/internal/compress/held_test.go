@@ -76,7 +76,7 @@ func newStoreRig(t *testing.T, memory int64) *storeRig {
 }
 
 func (r *storeRig) begin(path, accepts string, length int) *transfer {
-	x := &transfer{t: r.t, client: client{accepts: accepts}}
+	x := &transfer{t: r.t, accepts: accepts}
 	plan := Plan{Key: memstore.Key{Kind: memstore.Bodies, Path: path}, Streams: r.streams}
 	if err := x.Begin(r.Compressor, &x.client, &x.client, plan, parseHeaders(r.t, "200 | Content-Type: text/css"), int64(length), false); err != nil {
 		r.t.Fatal(err)

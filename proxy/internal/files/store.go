@@ -96,7 +96,7 @@ type Store struct {
 
 // NewStore returns a Store that keeps the small files in demand in the given memory.
 func NewStore(policy *allowdir.Policy, memory *memstore.Store) *Store {
-	return &Store{policy: policy, cache: cache{memory: memory}}
+	return &Store{policy: policy, memory: memory}
 }
 
 // Open opens the file for a decoded request path, which starts with a slash. The caller must close it.
