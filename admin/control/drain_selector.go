@@ -23,9 +23,13 @@ func applicationsOf(st *fsm.State, route fsm.JVMRoute, id appid.ID) []string {
 		for _, v := range n.VHosts {
 			hasHost := func(alias string) bool { return fsm.CanonicalHost(alias) == fsm.CanonicalHost(id.Host) }
 			isSelected := id.Host == "" || (route != "" && slices.ContainsFunc(v.Aliases, hasHost))
+			if !isSelected {
+				continue
+			}
+			host := appid.MainHost(st, v.Aliases, n.Route, n.Config.Host)
 			for _, c := range v.Contexts {
-				if isSelected && (id.Path == "" || c.Path == id.Path) {
-					list = append(list, appid.ID{Host: appid.MainHost(st, v.Aliases, n.Route, n.Config.Host), Path: c.Path})
+				if id.Path == "" || c.Path == id.Path {
+					list = append(list, appid.ID{Host: host, Path: c.Path})
 				}
 			}
 		}

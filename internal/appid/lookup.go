@@ -99,10 +99,13 @@ func IsListed(s *fsm.State, id ID) bool {
 	lists := func(hosts []string) bool { return id.Host == "" || namesHost(hosts, id.Host) }
 	isSite := func(site fsm.Site) bool { return site.Path == string(id.Path) && lists(site.Hosts) }
 	isItem := func(a fsm.Application) bool { return a.Context == string(id.Path) && lists(a.Hosts) }
-	isDeployed := func(d recent) bool {
-		isPublished := slices.ContainsFunc(settings.Rules, func(r fsm.Rule) bool { return r.Balancer == d.balancer && lists(r.Hosts) })
-		return lists(d.Aliases) || isPublished
+	isPublished := map[string]bool{} // by balancer
+	for _, r := range settings.Rules {
+		if lists(r.Hosts) {
+			isPublished[r.Balancer] = true
+		}
 	}
+	isDeployed := func(d recent) bool { return lists(d.Aliases) || isPublished[d.balancer] }
 	return slices.ContainsFunc(settings.Sites, isSite) || slices.ContainsFunc(settings.Applications, isItem) ||
 		slices.ContainsFunc(recentAt(s, id.Path), isDeployed)
 }
