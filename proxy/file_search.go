@@ -136,7 +136,7 @@ func (s *dispatch) acceptLoan(d *route.Decision) {
 	x.timing.deadline = f.requestDeadline
 	now := time.Now()
 	f.borrower.Context.NoteLoan(f.kind, d, now.UnixNano())
-	x.p.searches.noteLent(x.fileKey())
+	x.p.searches.noteLent(x.fileKey(), now.UnixNano())
 	if d.Node != f.supplier { // the next search for this file begins here, whichever worker lacks it
 		x.p.searches.remember(f.key, f.position, now)
 	}

@@ -360,6 +360,27 @@ func TestBorrowedFilesCountAgainstAVersionUnlessItHasRenamedFiles(t *testing.T) 
 	wantCounted("after a renamed script", "/v2.js", 51, 1)
 }
 
+func TestLoanOfAnEarlierDeploymentExcusesNoMissingFile(t *testing.T) {
+	r := startProxy(t, nil)
+	r.startVersions("v1", "v2")
+	const keptScript = "/vendor-v2-v3.js"
+	r.get(keptScript, sessionOfA).want(t, 200, "script")
+	lent := time.Now().UnixNano()
+	testenv.Eventually(t, "the clock to advance", func() bool { return time.Now().UnixNano() > lent })
+
+	// The next build has lost one script, and renamed none.
+	r.register("c", startWorker(t, serveVersion("v3")))
+	const sessionOfC = "Cookie: JSESSIONID=1.c"
+	for range 5 {
+		r.get("/v2.js", sessionOfC).want(t, 200, "script")
+		r.get(keptScript, sessionOfC).want(t, 200, "script")
+	}
+	d := route.Decision{Context: r.contextOf("c")}
+	if d.ExcusesMissingFile(route.Script) {
+		t.Error("the lost script still does not count against the build")
+	}
+}
+
 func TestMissingFileOfASessionCountsOnce(t *testing.T) {
 	r := startProxy(t, nil)
 	r.startVersions("v1", "v2")

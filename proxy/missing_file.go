@@ -32,7 +32,8 @@ func (a *attempt) checkForMissingFile() (mustDiscard bool) {
 			return false
 		}
 		return x.dispatch.beginSearch(d, kind)
-	case d.Context.HasBorrowed() && x.p.searches.wasLent(x.fileKey()) && x.hasFile():
+	case d.Context.HasBorrowed() && x.p.searches.wasLentSince(x.fileKey(), d.Context.RunKnownSince()) && x.hasFile():
+		// An earlier loan can be from the previous deployment, and shows nothing about what this version has renamed.
 		d.Context.NoteRenamedFile(route.FileKindOf(x.facts.Path.Match))
 	}
 	return false

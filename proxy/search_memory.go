@@ -16,7 +16,13 @@ type searchMemory struct {
 	mu    sync.Mutex
 	slots [1024]searchProgress
 
-	lent [1024]atomic.Uint64 // the fileKey of recently lent files
+	lent [1024]loan
+}
+
+// A loan records when a file was last lent.
+type loan struct {
+	file atomic.Uint64 // its fileKey
+	at   atomic.Int64  // in Unix ns
 }
 
 type searchProgress struct {
@@ -37,11 +43,16 @@ func searchKey(file, lenders uint64) uint64 {
 	return maphash.Comparable(searchSeed, [...]uint64{file, lenders})
 }
 
-func (m *searchMemory) noteLent(file uint64) { m.lent[file%uint64(len(m.lent))].Store(file) }
+func (m *searchMemory) noteLent(file uint64, now int64) {
+	l := &m.lent[file%uint64(len(m.lent))]
+	l.file.Store(file)
+	l.at.Store(now)
+}
 
-// wasLent reports whether some worker has recently lacked a file that another had.
-func (m *searchMemory) wasLent(file uint64) bool {
-	return m.lent[file%uint64(len(m.lent))].Load() == file
+// wasLentSince reports whether some worker has lacked a file that another had, at or after a time in Unix ns.
+func (m *searchMemory) wasLentSince(file uint64, since int64) bool {
+	l := &m.lent[file%uint64(len(m.lent))]
+	return l.at.Load() >= since && l.file.Load() == file
 }
 
 // positionOf returns the index of the lender with which a search begins, or their count if all have just lacked the file.

@@ -9,6 +9,7 @@ import (
 // files depends on it. Concurrent updates can overwrite each other, which only loses a count. Times are in Unix ns.
 type fileHistory struct {
 	started     atomic.Int64 // when the run began; 0 if that was before this replica knew the worker
+	knownSince  atomic.Int64 // when this replica learned of the run
 	lastVisitor atomic.Int64 // when the worker last got a new session that was not a tester's
 	supplier    atomic.Int64 // 1 + the Number of the worker that last lent a file to this one, or 0
 	lastLoan    atomic.Int64 // when that was
@@ -24,8 +25,10 @@ type fileHistory struct {
 // beginRun forgets the previous run, whose version can have been another one. A worker that is new to this replica
 // can have started long ago, so only its registration tells when.
 func (h *fileHistory) beginRun(isKnownWorker bool) {
+	now := time.Now().UnixNano()
+	h.knownSince.Store(now)
 	if isKnownWorker {
-		h.started.Store(time.Now().UnixNano())
+		h.started.Store(now)
 	}
 	h.lastVisitor.Store(0)
 	h.supplier.Store(0)
@@ -67,6 +70,9 @@ func (c *Context) NoteLoan(kind FileKind, lender *Decision, now int64) {
 
 // HasBorrowed reports whether another worker has supplied a file that c lacks, since c started.
 func (c *Context) HasBorrowed() bool { return c.files.supplier.Load() != 0 }
+
+// RunKnownSince returns when this replica learned of the current run of c, in Unix ns.
+func (c *Context) RunKnownSince() int64 { return c.files.knownSince.Load() }
 
 // NoteRenamedFile records that the worker has served a file that another worker lacks.
 func (c *Context) NoteRenamedFile(kind FileKind) {
