@@ -139,6 +139,14 @@ func TestLenderMustRespondWithTheFile(t *testing.T) {
 	}
 }
 
+// A 304 need not repeat the Last-Modified that shows a private response to be a static file.
+func TestPrivateFileIsRevalidatedByALender(t *testing.T) {
+	r := startProxy(t, nil)
+	r.startVersions("v1")
+	r.register("b", startWorker(t, respondWith("HTTP/1.1 304 Not Modified\r\nCache-Control: private\r\nETag: \"x\"\r\n\r\n")))
+	r.get("/v2.js", sessionOfA, `If-None-Match: "x"`).want(t, 304, "")
+}
+
 func TestBadRangeDoesNotHideAFileFromOthers(t *testing.T) {
 	r := startProxy(t, nil)
 	r.startVersions("v1")

@@ -79,9 +79,11 @@ func (x *exchange) hasFile() bool {
 }
 
 // isLoanAcceptable reports whether a lender's response is the file, and does not depend on what its request lacked.
-// Security filters mark even static files as private or no-store, but those have a date.
+// Security filters mark even static files as private or no-store, but those have a date. A 304 need not repeat the
+// date, and only confirms what the client has.
 func (x *exchange) isLoanAcceptable() bool {
-	isPersonal := x.responseMentions("Cache-Control", "private", "no-store") && !x.responseMentions("Last-Modified", "gmt")
+	isStatic := x.resp.Status == http.StatusNotModified || x.responseMentions("Last-Modified", "gmt")
+	isPersonal := !isStatic && x.responseMentions("Cache-Control", "private", "no-store")
 	return x.hasFile() && !isPersonal && !x.responseMentions("Vary", "cookie", "authorization", "*")
 }
 
