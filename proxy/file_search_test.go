@@ -147,6 +147,22 @@ func TestPrivateFileIsRevalidatedByALender(t *testing.T) {
 	r.get("/v2.js", sessionOfA, `If-None-Match: "x"`).want(t, 304, "")
 }
 
+func TestLoginChallengeOfALenderDoesNotBindTheClient(t *testing.T) {
+	r := startProxy(t, nil)
+	r.startVersions("v1")
+	r.register("b", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		if q.target() == "/private.js" {
+			return respondWith("HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Negotiate\r\nContent-Length: 0\r\n\r\n")(c, q)
+		}
+		return respondWith(scriptReply)(c, q)
+	}))
+	c := dial(t, r.addr)
+	c.send("GET /private.js HTTP/1.1\r\nHost: localhost\r\n" + sessionOfA + "\r\n\r\n")
+	c.read("GET").want(t, 404, "missing")
+	c.send("GET /v2.js HTTP/1.1\r\nHost: localhost\r\n" + sessionOfA + "\r\n\r\n")
+	c.read("GET").want(t, 200, "script")
+}
+
 func TestBadRangeDoesNotHideAFileFromOthers(t *testing.T) {
 	r := startProxy(t, nil)
 	r.startVersions("v1")

@@ -114,7 +114,9 @@ func (a *attempt) discardResponse() *attemptError {
 		a.recordSession(&a.decision)
 	}
 	a.logged().Response = requestlog.Seconds(x.timing.firstByte)
-	w.release(w.transport.finish(w.transport.skipBody()))
+	// The client never sees a lender's login challenge, so that connection must not be pinned to it.
+	isPrivate := w.c != nil && w.c.Private
+	w.release(w.transport.finish(!isPrivate && w.transport.skipBody()))
 	x.forgetResponse()
 	return a.fail(attemptError{kind: failedNoFile, bodyIntact: true, err: errNoFile})
 }
