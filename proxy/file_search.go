@@ -26,6 +26,8 @@ type fileSearch struct {
 	asked    []*route.Node // includes the borrower
 	left     int           // how many more may be asked
 
+	hasSkipped bool // a lender could not take the request, so it may have the file
+
 	deadline        time.Time // for the response headers of all lenders together
 	requestDeadline time.Time // timing.deadline, which the other replaces during the wait for a lender
 	isOver          bool
@@ -84,7 +86,7 @@ func (s *dispatch) selectLender(d *route.Decision) bool {
 		if n == nil || f.left == 0 || !now.Before(f.deadline) {
 			f.isOver = true
 			f.borrower.Context.NoteFruitlessSearch(f.kind, now.UnixNano())
-			x.p.searches.remember(f.key, f.position, now)
+			x.p.searches.remember(f.key, f.nextStart(), now)
 			x.p.stats.counts.Add(x.shard, countFilesNotFound, 1)
 			break
 		}
@@ -95,8 +97,17 @@ func (s *dispatch) selectLender(d *route.Decision) bool {
 			x.timing.deadline = f.deadline
 			return true
 		}
+		f.hasSkipped = true
 	}
 	return false
+}
+
+// nextStart returns the position at which the next search begins after this one was fruitless.
+func (f *fileSearch) nextStart() int {
+	if f.hasSkipped && f.position == len(f.lenders) {
+		return 0
+	}
+	return f.position
 }
 
 // reserveLender counts the request as in flight on n, if that is still a lender and has free slots. It never queues.

@@ -273,8 +273,22 @@ func TestLentBodyMayOutlastTheSearch(t *testing.T) {
 func TestFullLenderIsSkipped(t *testing.T) {
 	r := runWithPoolLimit(t, 1, patience)
 	startGatedWorker(t, r, "b").occupy()
+	startGatedWorker(t, r, "c").occupy() // the first refusal must not make the request queue for the second lender
 	r.startVersions("v1")
 	r.get("/v2.js", sessionOfA).want(t, 404, "missing")
+}
+
+func TestFullLenderDoesNotHideAFileFromLaterRequests(t *testing.T) {
+	r := runWithPoolLimit(t, 1, patience)
+	lender := startGatedWorker(t, r, "b")
+	occupant := lender.occupy()
+	r.startVersions("v1")
+	r.get("/v2.js", sessionOfA).want(t, 404, "missing")
+
+	lender.release <- true
+	occupant.read("GET").want(t, 200, "b")
+	testenv.Eventually(t, "nothing is in flight", func() bool { return r.stats.inFlight() == 0 })
+	r.get("/v2.js", sessionOfA).want(t, 200, "b")
 }
 
 func TestDiscardedResponseKeepsItsHTTP1Connection(t *testing.T) {
