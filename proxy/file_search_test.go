@@ -276,6 +276,10 @@ func TestFullLenderIsSkipped(t *testing.T) {
 	startGatedWorker(t, r, "c").occupy() // the first refusal must not make the request queue for the second lender
 	r.startVersions("v1")
 	r.get("/v2.js", sessionOfA).want(t, 404, "missing")
+	testenv.Eventually(t, "nothing is in flight on a", func() bool {
+		inFlight, _ := r.Table().Use("a", "")
+		return inFlight == 0
+	})
 }
 
 func TestFullLenderDoesNotHideAFileFromLaterRequests(t *testing.T) {
