@@ -17,7 +17,11 @@ const (
 // FileKindOf returns the kind of file that a path names, by its extension.
 func FileKindOf(path string) FileKind {
 	end := path[max(0, len(path)-len(".woff2")):]
-	switch _, extension, _ := strings.CutLast(end, "."); extension {
+	dot := strings.LastIndexByte(end, '.')
+	if dot < 0 {
+		return NoFile
+	}
+	switch end[dot+1:] {
 	case "js", "mjs", "wasm":
 		return Script
 	case "css":

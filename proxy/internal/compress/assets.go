@@ -21,12 +21,13 @@ func (h *Headers) IsAsset() bool {
 	return false
 }
 
+// isAssetType runs for every response, so it first compares the letters in which most types differ.
 func isAssetType(contentType string) bool {
-	mediaType, _, _ := strings.Cut(contentType, ";")
-	mediaType = strings.TrimSpace(mediaType)
+	const lowerCase = 0x20
 	for _, name := range assetTypes {
-		if bytesconv.EqualFold(mediaType, name) {
-			return true
+		end := len(name)
+		if len(contentType) >= end && contentType[end-1]|lowerCase == name[end-1] && bytesconv.EqualFold(contentType[:end], name) {
+			return len(contentType) == end || strings.ContainsAny(contentType[end:end+1], "; \t")
 		}
 	}
 	return false
