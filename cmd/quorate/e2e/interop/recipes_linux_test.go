@@ -41,6 +41,10 @@ var recipeProbes = map[string]map[string][]recipeProbe{
 			{requesting("GET /site.css", "Accept-Encoding: gzip"), proxyFacts{"body": "p {}", "Content-Encoding": "gzip", "Vary": "Accept-Encoding"}},
 			{requesting("GET /site.css"), proxyFacts{"body": "p {}", "Content-Encoding": "", "Vary": "Accept-Encoding"}},
 		},
+		"Compression": {
+			{requesting("GET /document?type=text/html&length=2000", "Accept-Encoding: gzip"), proxyFacts{"Content-Encoding": "gzip"}},
+			{requesting("GET /api/document?type=text/html&length=2000", "Accept-Encoding: gzip"), proxyFacts{"status": "200", "Content-Encoding": ""}},
+		},
 		"Cache lifetimes": {
 			{requesting("GET /static/site.css"), proxyFacts{"body": "p {}", "Cache-Control": "max-age=86400"}},
 			{requesting("GET /api/private"), proxyFacts{"worker": "app-1", "Cache-Control": "private, no-store"}},
@@ -172,7 +176,7 @@ shared:
 		{requesting("GET https://www.intranet.example/"), refused("401")},
 		{requesting("GET http://intranet.example/"), refused("308")},
 		{requesting("GET " + shopURL + "/"), proxyFacts{"status": "200", "worker": "app-2"}},
-		{requesting("GET https://app.internal/"), refused("404")},
+		{requesting("GET https://app.internal/"), proxyFacts{"status": "200", "worker": "app-3"}},
 	})
 }
 
