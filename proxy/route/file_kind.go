@@ -17,11 +17,10 @@ const (
 // FileKindOf returns the kind of file that a path names, by its extension.
 func FileKindOf(path string) FileKind {
 	end := path[max(0, len(path)-len(".woff2")):]
-	dot := strings.LastIndexByte(end, '.')
-	if dot < 0 {
+	if strings.IndexByte(end, '.') < 0 { // faster than the search from the end
 		return NoFile
 	}
-	switch end[dot+1:] {
+	switch _, extension, _ := strings.CutLast(end, "."); extension {
 	case "js", "mjs", "wasm":
 		return Script
 	case "css":
