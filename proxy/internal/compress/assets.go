@@ -3,8 +3,13 @@ package compress
 import (
 	"strings"
 
+	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
+
+// assetTypes are the media types of scripts, style sheets, SVG, WebAssembly and the fonts that are not compressed already.
+var assetTypes = []string{"text/javascript", "text/css", "application/javascript", "application/x-javascript", "image/svg+xml",
+	"application/wasm", "font/ttf", "font/otf"}
 
 // IsAsset reports whether a response is a part of a page, of a type that is compressed by default.
 func (h *Headers) IsAsset() bool {
@@ -16,16 +21,14 @@ func (h *Headers) IsAsset() bool {
 	return false
 }
 
-// isAssetType reports whether a Content-Type is that of a script, a style sheet, SVG, WebAssembly or a font that is not
-// compressed already. It runs for every response, so it accepts only the usual spelling.
+// isAssetType runs for every response, so it first compares the letters in which most types differ.
 func isAssetType(contentType string) bool {
-	if end := strings.IndexByte(contentType, ';'); end >= 0 {
-		contentType = contentType[:end]
-	}
-	switch contentType {
-	case "text/javascript", "text/css", "application/javascript", "application/x-javascript", "image/svg+xml",
-		"application/wasm", "font/ttf", "font/otf":
-		return true
+	const lowerCase = 0x20
+	for _, name := range assetTypes {
+		end := len(name)
+		if len(contentType) >= end && contentType[end-1]|lowerCase == name[end-1] && bytesconv.EqualFold(contentType[:end], name) {
+			return len(contentType) == end || strings.ContainsAny(contentType[end:end+1], "; \t")
+		}
 	}
 	return false
 }

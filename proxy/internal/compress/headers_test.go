@@ -52,7 +52,7 @@ func TestSuitableResponses(t *testing.T) {
 
 func TestIsAssetType(t *testing.T) {
 	for contentType, want := range map[string]bool{
-		"text/css": true, "text/css;charset=UTF-8": true, "text/javascript; charset=utf-8": true, "image/svg+xml": true,
+		"text/css": true, "Text/CSS;charset=UTF-8": true, "text/javascript ; charset=utf-8": true, "image/svg+xml": true,
 		"": false, "text/cs": false, "text/css2": false, "text/html": false, "font/woff2": false, "application/javascript+json": false,
 	} {
 		if got := isAssetType(contentType); got != want {
