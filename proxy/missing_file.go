@@ -20,7 +20,7 @@ var (
 )
 
 // checkForMissingFile begins a search if the response in x.resp calls for one. It reports whether to discard that
-// response, because a search has begun or goes on.
+// response, because a search has begun or continues.
 func (a *attempt) checkForMissingFile() (mustDiscard bool) {
 	x, d := a.x, &a.decision
 	switch {

@@ -118,7 +118,7 @@ func (l *Lenders) Fingerprint() (count int, hash uint64) {
 	return count, hash
 }
 
-// InOrder lists the lenders in the order in which to ask them: the one that started last, the one that started
+// InOrder lists the lenders in the order in which to ask them: the worker that started last, the worker that started
 // first, the last but one, and so on. A worker does not say which version it runs, but while one version replaces
 // another, the two ends of that list have different ones.
 func (l *Lenders) InOrder() []*Node {

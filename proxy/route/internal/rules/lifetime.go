@@ -14,7 +14,7 @@ import (
 
 var lifetimeHeaders = []string{"Cache-Control", "CDN-Cache-Control", "Expires", "Surrogate-Control", "X-Accel-Expires"}
 
-// isLifetime reports whether h changes a header that tells caches how long to keep a response. That includes those for
+// isLifetime reports whether h changes a header that tells caches how long to keep a response. That includes the headers for
 // one CDN, such as Cloudflare-CDN-Cache-Control (RFC 9213).
 func isLifetime(h *rewrite.Header) bool {
 	const suffix = "-Cache-Control"
