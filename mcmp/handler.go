@@ -93,9 +93,11 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 	case methodConfig:
 		rep, err := s.handleConfig(ctx, x, m.Command)
 		x.recordConflict(m.Command, err)
+		s.reportStart(m.Command, err)
 		return rep, err
 	}
 	rep, err := s.handleVersionedApp(ctx, x, m.Command)
+	s.reportStart(m.Command, err)
 	if err != nil {
 		return rep, err
 	}
@@ -110,6 +112,13 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), idle.Milliseconds())
 	}
 	return rep, nil
+}
+
+// reportStart calls Config.Started for a message with the given result. The worker has started even if there is no quorum.
+func (s *Server) reportStart(c fsm.Command, err error) {
+	if s.cfg.Started != nil && (c.Op == fsm.OpConfig || c.Op == fsm.OpEnable) && !isRejection(err) {
+		s.cfg.Started(c.Route, c.Contexts)
+	}
 }
 
 // resolveWildcardHost returns the host to which requests for a worker are sent. A worker that

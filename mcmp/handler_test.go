@@ -47,6 +47,24 @@ func (r *testServer) count() int {
 	return len(r.proposed)
 }
 
+func TestStartIsReportedEvenIfItChangesNothing(t *testing.T) {
+	starts := make(chan string, 10)
+	r := newTestServer(t, func(_ *testServer, c *Config) {
+		c.Started = func(route fsm.JVMRoute, paths []fsm.Path) { starts <- fmt.Sprint(route, paths) }
+	})
+	r.register(t, "w1", 8080)
+	r.roundTrip(t, "ENABLE-APP", "/", "JVMRoute=w1&Alias=default-host%2Clocalhost&Context=%2Fshop")
+	r.roundTrip(t, "DISABLE-APP", "/", "JVMRoute=w1&Alias=default-host%2Clocalhost&Context=%2Fshop")
+	r.roundTrip(t, "ENABLE-APP", "/*", "JVMRoute=unknown")
+	var got []string
+	for len(starts) > 0 {
+		got = append(got, <-starts)
+	}
+	if want := []string{"w1[]", "w1[/shop]", "w1[/shop]"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestCommandCarriesIDAndOrigin(t *testing.T) {
 	r := newTestServer(t, nil)
 	r.register(t, "w1", 8080)

@@ -49,13 +49,39 @@ var admission = [...]stage{
 // stageRules identifies the stage whose responses route.Explain describes.
 const stageRules = "rules"
 
+// The checks of the stages in three lists, so that a request spends no time on the stages that do not apply to it.
+var commonChecks, checksWithRules, checksWithoutRules = splitChecks()
+
+func splitChecks() (common, withRules, withoutRules []func(*exchange) *local.Response) {
+	for _, s := range admission {
+		switch {
+		case s.byRules:
+			withRules = append(withRules, s.check)
+		case withRules == nil:
+			common = append(common, s.check)
+		default:
+			withRules = append(withRules, s.check)
+			withoutRules = append(withoutRules, s.check)
+		}
+	}
+	return common, withRules, withoutRules
+}
+
 // admit runs the stages, and returns the response of the first one that ends the request.
 func (x *exchange) admit() *local.Response {
-	for i := range admission {
-		if s := &admission[i]; s.appliesTo(x) {
-			if r := s.check(x); r != nil {
-				return r
-			}
+	if r := x.runChecks(commonChecks); r != nil {
+		return r
+	}
+	if x.hasRules {
+		return x.runChecks(checksWithRules)
+	}
+	return x.runChecks(checksWithoutRules)
+}
+
+func (x *exchange) runChecks(checks []func(*exchange) *local.Response) *local.Response {
+	for _, check := range checks {
+		if r := check(x); r != nil {
+			return r
 		}
 	}
 	return nil
@@ -78,6 +104,7 @@ func matchRules(x *exchange) *local.Response {
 	}
 	t.Match(&x.facts, &x.matched)
 	x.hasRules = x.matched.Any()
+	x.isAsset = isAssetPath(x.facts.Path.Match)
 	if x.hasRules {
 		x.result.index, x.body.limit = index, x.matched.BodyBytes(x.body.limit)
 		x.body.hasRuleLimit = x.matched.BodyBytes(-1) >= 0

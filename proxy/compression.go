@@ -22,7 +22,7 @@ func (x *exchange) planForWorker(b []byte, length int64) (plan compress.Plan) {
 	isAsset := false
 	switch h.Status {
 	case http.StatusOK, http.StatusPartialContent:
-		isAsset = h.IsAsset() && h.Has("Last-Modified") && length <= compress.MaxStored
+		isAsset = h.Has("Last-Modified") && h.IsAsset() && length <= compress.MaxStored
 	case http.StatusNotModified: // it does not show its type, and its Vary replaces that of the response in a cache
 		isAsset = h.Has("Vary")
 	}

@@ -91,6 +91,7 @@ type requestState struct {
 	resumeAt resumePoint
 	badPath  route.Reason // why the request target is refused, or route.None
 	grpc     bool         // the request is a gRPC call
+	isAsset  bool         // see isAssetPath
 	hasRules bool         // some rule matches the request
 	unlogged bool         // a rule has log: false; set only when a stream drops its rules
 }

@@ -140,6 +140,28 @@ func TestLenderMustRespondWithTheFile(t *testing.T) {
 }
 
 // A 304 need not repeat the Last-Modified that shows a private response to be a static file.
+func TestDrainedWorkerLendsNoFileThatHasChangedSinceItsLastVisitor(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("b", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		_, offset, _ := strings.Cut(q.target(), "?")
+		sinceNow, _ := time.ParseDuration(offset)
+		date := time.Now().Add(sinceNow).UTC().Format(http.TimeFormat)
+		return respondWith("HTTP/1.1 200 OK\r\nLast-Modified: "+date+"\r\nContent-Length: 6\r\n\r\nscript")(c, q)
+	}))
+	r.get("/").want(t, 200, "script")
+	r.clock = time.Now().UnixMilli()
+	r.register("a", startWorker(t, respondWith(lacksFile)))
+	r.get("/public.js?30s", sessionOfA).want(t, 200, "script")
+
+	r.apply(fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, By: "ops", Route: "b"})
+	r.get("/old.js?-1h", sessionOfA).want(t, 200, "script")
+	r.get("/other-time-zone.js?2h", sessionOfA).want(t, 200, "script")
+	r.get("/new.js?30s", sessionOfA).want(t, 404, "missing")
+
+	r.Started("b", []fsm.Path{"/"})
+	r.get("/built-earlier.js?-1h", sessionOfA).want(t, 404, "missing")
+}
+
 func TestPrivateFileIsRevalidatedByALender(t *testing.T) {
 	r := startProxy(t, nil)
 	r.startVersions("v1")

@@ -5,10 +5,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -84,7 +86,13 @@ func (x *exchange) hasFile() bool {
 func (x *exchange) isLoanAcceptable() bool {
 	isStatic := x.resp.Status == http.StatusNotModified || x.responseMentions("Last-Modified", "gmt")
 	isPersonal := !isStatic && x.responseMentions("Cache-Control", "private", "no-store")
-	return x.hasFile() && !isPersonal && !x.responseMentions("Vary", "cookie", "authorization", "*")
+	return x.hasFile() && !isPersonal && !x.responseMentions("Vary", "cookie", "authorization", "*") && x.isLoanReleased()
+}
+
+func (x *exchange) isLoanReleased() bool {
+	h := compress.Headers{Response: &x.resp, Buffer: x.upstreamBuf}
+	modified, err := http.ParseTime(h.Value("Last-Modified"))
+	return err != nil || x.attempt.decision.MayLendFileOf(modified, time.Now())
 }
 
 // responseMentions reports whether a header of x.resp contains one of the texts, which are in lower case.

@@ -59,7 +59,7 @@ func (x *exchange) mayHideCookies() bool {
 	if method != http.MethodGet && method != http.MethodHead {
 		return false
 	}
-	if isAssetPath(x.facts.Path.Match) {
+	if x.isAsset {
 		return true
 	}
 	authorization, _ := x.req.HeaderValue("Authorization", 0)

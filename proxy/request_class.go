@@ -14,7 +14,7 @@ func (x *exchange) class() outcome.Class {
 		return outcome.Background
 	case x.attempt.decision.Exempt:
 		return outcome.Exempt
-	case isAssetPath(x.facts.Path.Match), x.isMonitor():
+	case x.isAsset, x.isMonitor():
 		return outcome.Background
 	}
 	return outcome.Primary

@@ -58,7 +58,7 @@ func (d *Decision) isTester(f *Request) bool {
 	return t != nil && t.rollout.State != fsm.RolloutRolledBack && t.rollout.isTester(f)
 }
 
-func (l *Lenders) all(yield func(*candidate) bool) {
+func (l *Lenders) all(yield func(*candidate, *hostGroup) bool) {
 	e := &l.selection
 	for i := range e.hostGroups {
 		p := &e.hostGroups[i]
@@ -67,7 +67,7 @@ func (l *Lenders) all(yield func(*candidate) bool) {
 		}
 		for j := range len(p.enabled) + len(p.notEnabled) {
 			c := p.candidateAt(j)
-			if l.isHealthy(c) && l.isPublic(p, c) && !yield(c) {
+			if l.isHealthy(c) && l.isPublic(p, c) && !yield(c, p) {
 				return
 			}
 		}
@@ -92,7 +92,12 @@ func (l *Lenders) isPublic(p *hostGroup, c *candidate) bool {
 	if visited != 0 && visited >= c.startedAt() && l.now-visited < lendingTime {
 		return true
 	}
-	if b := c.context.neighbor.Load(); isWithheld || (b != nil && b.isClosed) {
+	return l.getsNewSessions(p, c)
+}
+
+func (l *Lenders) getsNewSessions(p *hostGroup, c *candidate) bool {
+	e := &l.selection
+	if b := c.context.neighbor.Load(); e.table.isWithheld(p.deployment(c)) || (b != nil && b.isClosed) {
 		return false
 	}
 	return c.status == enabled && c.node.class() == classUp && !e.isExcludedByCheck(c)
@@ -158,13 +163,22 @@ func (l *Lenders) LastSupplier() *Node {
 // DecideFor returns the decision that asks n for the file. Its Node is nil unless n is a lender. The request has no
 // session there, takes no turn in balancing, and counts in no judgement.
 func (l *Lenders) DecideFor(n *Node) Decision {
-	for c := range l.all {
+	for c, p := range l.all {
 		if b := l.borrower; c.node == n {
 			return Decision{Node: n, Context: c.context, Balancer: b.Balancer, Policy: b.Policy, Path: b.Path,
-				Exempt: b.Exempt, Strip: true, ToLender: true, recorded: true, table: l.selection.table}
+				Exempt: b.Exempt, Strip: true, ToLender: true, recorded: true, disabled: !l.getsNewSessions(p, c),
+				table: l.selection.table}
 		}
 	}
 	return Decision{}
+}
+
+// MayLendFileOf reports whether the lender of d may supply a file with the given date. A file that has changed since the
+// worker's last new session has not been released. A date in the future shows nothing, because archives have no time zone.
+func (d *Decision) MayLendFileOf(modified, now time.Time) bool {
+	const tolerance = 2 * time.Second // the date and lastVisitor have a precision of a second
+	publicUntil := time.Unix(0, d.Context.files.lastVisitor.Load())
+	return !d.disabled || modified.Before(publicUntil.Add(tolerance)) || modified.After(now.Add(time.Minute))
 }
 
 // KeepTurn makes Begin leave the round-robin cursors as they are, for a request that has had its turn.

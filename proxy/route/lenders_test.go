@@ -98,6 +98,15 @@ func TestOnlyHealthyWorkersWithAPublicVersionLend(t *testing.T) {
 			drainAfterVisits(t, w)
 			w.table.Node("w2").RespondsSince.Store(new(time.Now().Add(time.Second)))
 		}, ""},
+		"drained and deployed in parallel": {func(t *testing.T, w *fixture) {
+			drainAfterVisits(t, w)
+			w.table.NoteStart("w2", []fsm.Path{"/shop"})
+		}, ""},
+		"drained, while another application starts": {func(t *testing.T, w *fixture) {
+			drainAfterVisits(t, w)
+			w.table.NoteStart("w2", []fsm.Path{"/blog"})
+		}, "w2"},
+		"enabled and deployed in parallel": {func(_ *testing.T, w *fixture) { w.table.NoteStart("w2", nil) }, "w2"},
 		"held": {func(t *testing.T, w *fixture) {
 			w.visitShop()
 			order(t, w, fsm.OpHold)

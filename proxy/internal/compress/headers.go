@@ -24,8 +24,9 @@ func (h *Headers) isNamed(f *http1.Field, name string) bool {
 
 // find returns the first header with the given name, or nil.
 func (h *Headers) find(name string) *http1.Field {
-	for i := range h.Fields {
-		if f := &h.Fields[i]; h.isNamed(f, name) {
+	fields := h.Fields
+	for i := range fields {
+		if f := &fields[i]; f.Name.Len() == len(name) && h.isNamed(f, name) { // the first test saves most calls
 			return f
 		}
 	}
@@ -132,13 +133,16 @@ func (h *Headers) SetCoding(c Coding) {
 	h.WeakenETag()
 }
 
-// ETag returns the entity tag, or "".
-func (h *Headers) ETag() string {
-	if f := h.find("ETag"); f != nil {
+// Value returns the value of the first header with the given name, or "".
+func (h *Headers) Value(name string) string {
+	if f := h.find(name); f != nil {
 		return h.value(f)
 	}
 	return ""
 }
+
+// ETag returns the entity tag, or "".
+func (h *Headers) ETag() string { return h.Value("ETag") }
 
 // WeakenETag makes the entity tag weak, because a strong tag promises identical bytes. If-None-Match
 // uses the weak comparison (RFC 9110, section 13.1.2), so the origin still recognizes the tag.

@@ -15,8 +15,9 @@ const (
 	maxPause = 250 * time.Millisecond
 	maxHold  = time.Second
 
-	// With the default level, gzip takes about a tenth of a core for newBytesPerSecond.
-	newBytesPerSecond = 8 << 20
+	// With the default level, gzip takes about 2% of a core for newBytesPerSecond. With more, a flood of distinct
+	// files would delay the slowest 1% of other requests. The burst covers the files of a deployment.
+	newBytesPerSecond = 1 << 20
 	newBytesBurst     = 4 * MaxStored
 )
 

@@ -35,6 +35,7 @@ func (s *Server) openMCMP() error {
 		State:        s.cluster.State,
 		Read:         s.cluster.Read,
 		Check:        s.deadWorkers.Check,
+		Started:      s.proxy.Started,
 		HungUp:       s.proxy.HungUp,
 		CheckAddress: s.proxy.CheckAddress,
 		InFlight: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
