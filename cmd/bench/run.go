@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/childproc"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/test/buildcache"
 )
 
@@ -148,6 +149,11 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 		}
 		if err != nil {
 			cell.Err = err.Error()
+		}
+		if err == nil && sc.settle > 0 && p.name == "quorate" {
+			b.measureRound(ctx, s, sc, r, cell)
+			cell.Rounds = nil
+			_ = syncutil.Sleep(ctx, sc.settle) // the rounds check ctx
 		}
 		proxies, out.Cells = append(proxies, r), append(out.Cells, cell)
 	}

@@ -23,6 +23,7 @@ type scenario struct {
 
 	allCPUs       bool          // run only unpinned, with the default number of threads
 	warm, measure time.Duration // minimum times per round, for loads that are slow to reach a steady state
+	settle        time.Duration // the pause after a first, unmeasured round of quorate, for work that it does only once
 	delay         delayRange    // how long the workers take
 	rsa           bool          // the proxy has an RSA-2048 key instead of ECDSA
 	trio          bool          // measure an idle cluster instead of a load
@@ -38,7 +39,8 @@ const (
 	longRounds    = 3 // for scenarios whose rounds take several seconds
 
 	idleCount  = 8000
-	idleWindow = 3 * time.Second // how long the CPU time of idle connections is measured
+	idleWindow = 3 * time.Second  // how long the CPU time of idle connections is measured
+	brotliTime = 30 * time.Second // how long quorate needs to add the Brotli forms of a first visit
 	hostCount  = 20
 	siteCount  = 50
 	siteDomain = "shop.example"
@@ -164,7 +166,8 @@ func allScenarios() []*scenario {
 		{name: "h2-static-many", title: "HTTP/2, 40,000 static files", job: with(get(pathFiles), h2)},
 		{name: "precompressed", title: "Precompressed 744 KB file", job: with(get(pathScript), func(j *Job) { j.Gzip = true })},
 		{name: "gzip", title: "gzip of a 50 KB page", job: with(get(pathPage), func(j *Job) { j.Gzip = true })},
-		{name: "first-visit", title: "First visit, compressed: 30 requests for 1.3 MB", job: with(visit, func(j *Job) { j.Gzip = true })},
+		{name: "first-visit", title: "First visit, compressed: 30 requests for 1.3 MB", settle: brotliTime,
+			job: with(visit, func(j *Job) { j.Gzip = true })},
 		{name: plainVisitScenario, title: "First visit, uncompressed", job: visit},
 		{name: "tls", title: "TLS, GET 1 KB", job: with(small, secure)},
 		{name: "tls-connect", title: "TLS, a full handshake per request", job: with(connect, secure)},

@@ -48,6 +48,8 @@ var deploymentEvents = []event{
 		isOnlyQuorate: true, prepare: withShortSessions, happen: (*shop).roll, goals: unnoticed},
 	{name: "renamed-script", title: "Three Tomcats restart in turn with a version that renames the page's script",
 		prepare: withScripts, happen: (*shop).restartWithRenamedScript, goals: unnoticed},
+	{name: "renamed-script-six", title: "The same with six Tomcats",
+		prepare: withScriptsOnSixWorkers, happen: (*shop).restartWithRenamedScript, goals: unnoticed},
 }
 
 func withSlowReload(s *shop) {

@@ -19,6 +19,12 @@ func withScripts(s *shop) {
 	}
 }
 
+// withScriptsOnSixWorkers has more workers than one search for a file can reach.
+func withScriptsOnSixWorkers(s *shop) {
+	s.workers = tomcats("w1", "w2", "w3", "w4", "w5", "w6")
+	withScripts(s)
+}
+
 // loadPageAndScript is the visit of a browser to a page that starts no session.
 func (s *shop) loadPageAndScript(client *loadgen.Client) {
 	page := client.Send(loadgen.Request{Host: shopSite, Path: s.context + "/script-name"})
