@@ -201,7 +201,12 @@ func assignText(v reflect.Value, text string) error {
 	case inQuotes(text):
 		return errQuotes
 	case isOptional(v.Type()):
-		return errSection
+		_, found := shortField(v.Type().Elem())
+		if !found {
+			return errSection
+		}
+		v.Set(newSection(v.Type().Elem()).Addr())
+		return assignText(v.Elem(), text)
 	case isSection(v.Type()):
 		short, found := shortField(v.Type())
 		if !found {

@@ -87,6 +87,15 @@ func shortField(t reflect.Type) (field, bool) {
 	return field{}, false
 }
 
+// hasShortForm reports whether the value of its short field can stand for the section v, because all
+// other keys have their defaults.
+func hasShortForm(v reflect.Value) bool {
+	_, found := shortField(v.Type())
+	return found && !slices.ContainsFunc(fieldsOf(v.Type()), func(f field) bool {
+		return !f.isShort && !isDefault(v.FieldByIndex(f.index), f.tag)
+	})
+}
+
 // setDefaults gives every key below the section v its default.
 func setDefaults(v reflect.Value) {
 	for _, f := range fieldsOf(v.Type()) {

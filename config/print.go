@@ -157,8 +157,7 @@ func (p *printer) writeSection(v reflect.Value, path, indent string) {
 			p.writeSection(fv, at, indent+"  ")
 		case isOptional(f.typ):
 			if !fv.IsNil() {
-				p.out.WriteString(indent + f.name + ":\n")
-				p.writeSection(fv.Elem(), at, indent+"  ")
+				p.writeOptional(fv, f.name, at, indent)
 			}
 		case isObjects(f.typ) && fv.Len() > 0:
 			p.out.WriteString(indent + f.name + ":\n")
@@ -169,6 +168,16 @@ func (p *printer) writeSection(v reflect.Value, path, indent string) {
 			p.writeLine(indent+f.name+": "+formatFlow(fv), at, f.tag.Get("short") != "")
 		}
 	}
+}
+
+// writeOptional writes an optional section that is present, in its short form if it has one.
+func (p *printer) writeOptional(v reflect.Value, name, path, indent string) {
+	if hasShortForm(v.Elem()) {
+		p.writeLine(indent+name+": "+formatFlow(v), path, false)
+		return
+	}
+	p.out.WriteString(indent + name + ":\n")
+	p.writeSection(v.Elem(), path, indent+"  ")
 }
 
 // writeItem writes a section as a list item, with its first key after the dash.
@@ -238,6 +247,9 @@ func formatFlow(v reflect.Value) string {
 			}
 		}
 		return "{" + strings.Join(keys, ", ") + "}"
+	case isOptional(v.Type()) && hasShortForm(v.Elem()):
+		short, _ := shortField(v.Type().Elem())
+		return formatFlow(v.Elem().FieldByIndex(short.index))
 	case isOptional(v.Type()):
 		return formatFlow(v.Elem())
 	}

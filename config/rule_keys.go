@@ -27,6 +27,7 @@ var ruleKeySpecs = []struct {
 	{"rewrite_query", func(r *Rule) bool { return r.RewriteQuery.Given }, anyRule},
 	{"rewrite_response", func(r *Rule) bool { return r.RewriteResponse.Given }, anyRule},
 	{"compress", func(r *Rule) bool { return r.Compress.Given }, anyRule},
+	{"cache", func(r *Rule) bool { return r.Cache != nil }, anyRule},
 	{"trace", func(r *Rule) bool { return r.Trace.Given }, func(*Rule) bool { return false }},
 	{"body_bytes", func(r *Rule) bool { return r.BodyBytes.Given }, anyRule},
 	{"response_timeout", func(r *Rule) bool { return r.ResponseTimeout.Given }, anyRule},

@@ -77,6 +77,7 @@ func sectionSchema(t reflect.Type) *jsonSchema {
 	}
 	if short, found := shortField(t); found {
 		s.Type = append(s.Type, s.Properties[short.name].Type...)
+		s.Pattern = s.Properties[short.name].Pattern
 	}
 	return s
 }

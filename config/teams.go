@@ -17,7 +17,7 @@ var (
 		"action", "status", "to", "keep_path", "body", "redirect_to_https",
 		"allow_clients", "client_certificate", "auth", "rate_limit", "body_bytes", "response_timeout",
 		"request_headers", "response_headers", "ajp_attributes", "error_pages", "replace_worker_errors",
-		"compress", "trace", "judge",
+		"compress", "cache", "trace", "judge",
 	}
 	// The identity headers of a rule are removed from the requests of all sites, and a url can be that of any worker.
 	teamAuthKeys = []string{"type", "file", "realm", "users"}

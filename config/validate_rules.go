@@ -68,6 +68,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.checkMaskedSecrets(path, r)
 	l.checkAuth(path+".auth", r.Auth)
 	l.checkRateLimit(path+".rate_limit", r.RateLimit)
+	l.checkCache(path, r)
 	l.warnOfLiteralPatterns(path, r)
 	l.warnOfLoggedRefusals(path, r)
 	if len(r.keysSet()) == 0 && !l.hasError(path) {

@@ -220,6 +220,8 @@ func (l *loader) decodeNode(v reflect.Value, path string, tag reflect.StructTag,
 		switch {
 		case n.Kind == yaml.MappingNode:
 			l.decodeSection(v, path, n)
+		case isNull(n) && found && short.typ.Kind() == reflect.Bool:
+			fail("requires a value: true, false or a section") // an empty value must not turn a feature on
 		case isNull(n):
 			// A section without a value is valid: all of its keys may be commented out.
 		case n.Kind == yaml.ScalarNode && found:

@@ -64,6 +64,7 @@ const (
 	kindLiveVersion = 'v'
 	kindRoll        = 'p'
 	kindDepartures  = 'g'
+	kindPurges      = 'u'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
@@ -171,6 +172,9 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*canonic
 	}
 	for r := range s.hosts.All() {
 		visit(kindHost, *r.value, func(w *canonical.Writer) { w.Str(*r.value) })
+	}
+	if s.purges.value != nil {
+		visit(kindPurges, "", s.purges.value.write)
 	}
 	for o := range s.dedupe.all() {
 		visit(kindOutcome, string(o.ID[:]), o.write)

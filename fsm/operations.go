@@ -82,6 +82,7 @@ func init() {
 		opLostDomain:    &lostDomainOp,
 		OpRoll:          &rollOp,
 		OpLiveVersion:   &liveVersionOp,
+		OpPurge:         &purgeOp,
 	}
 	for _, op := range operations {
 		if op != nil && op.payload != nil && !slices.Contains(payloadCodecs, op.payload) {

@@ -204,6 +204,7 @@ func (s *State) Renamed(n Names) *State {
 	for _, name := range s.Hosts() {
 		c.putHost(n.renameHost(name))
 	}
+	c.putPurges(s.Purges().withPseudonyms(n))
 	for r := range s.barred.All() {
 		c.putBarred(*r.value)
 	}

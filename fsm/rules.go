@@ -70,6 +70,8 @@ type Rule struct {
 	Body          string // for the action respond; can contain variables and captures
 	Precompressed bool   // for the action files: serve a file's compressed siblings
 	Log           *bool  // whether successful requests appear in the access log; nil if not set
+
+	Cache Cache // requires schema version 11
 }
 
 // HeaderChanges lists a rule's changes to the request or response headers. For rule precedence,
@@ -165,6 +167,7 @@ var policyFields = fieldTable[Rule]{
 						newField("auth.request_headers", func(r *Rule) *[]Header { return &r.Auth.RequestHeaders }, headersCodec, nil, headerFields.checkAll),
 						newField("precompressed", func(r *Rule) *bool { return &r.Precompressed }, boolCodec, false, nil),
 						newField("log", func(r *Rule) **bool { return &r.Log }, autoBoolCodec, nil, nil),
+						sinceSchema(cacheSchema, cacheFields),
 					}),
 				}),
 			}),

@@ -178,6 +178,10 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, (*Token).read, s.putToken)
 	case kindHost:
 		return decodeRecord(value, func(name *string, r *canonical.Reader) { *name = r.Str() }, func(name *string) { s.putHost(*name) })
+	case kindPurges:
+		if s.Schema() >= cacheSchema {
+			return s.readPurges(value)
+		}
 	case kindOutcome:
 		return decodeRecord(value, (*outcome).read, s.putOutcome)
 	}

@@ -33,6 +33,7 @@ type State struct {
 	hosts            cow.Tree[record[string]]          // remembered host names
 	apps             record[[]AppHold]                 // holds on applications across all workers; the zero record if there are none
 	floating         record[[]FloatingIP]              // holders of floating IP addresses; the zero record if there are none
+	purges           record[PurgeLog]                  // the zero record before the first purge
 	outages          outageList                        // sorted by path
 	departures       departureRecords                  // hashed from departuresSchema on
 	rollouts         []*Rollout                        // sorted by path

@@ -100,7 +100,7 @@ func TestNumbersAreValidWithinTheirRange(t *testing.T) {
 }
 
 func TestEachOperationIsKnownFromItsSchemaVersionOn(t *testing.T) {
-	since := map[Op]uint16{OpBar: 1, OpWeight: 1, OpAssign: 4, OpACME: 4, OpRollout: 5, OpToken: 5, OpRememberHosts: 6, OpForgetHosts: 6, Op(len(operations)): 99}
+	since := map[Op]uint16{OpBar: 1, OpWeight: 1, OpAssign: 4, OpACME: 4, OpRollout: 5, OpToken: 5, OpRememberHosts: 6, OpForgetHosts: 6, OpPurge: 11, Op(len(operations)): 99}
 	for version := uint16(1); version <= SchemaVersion; version++ {
 		s := raisedState(t, version)
 		for op, first := range since {

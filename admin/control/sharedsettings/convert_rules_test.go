@@ -50,6 +50,7 @@ var ruleKeySamples = map[string]struct{ rule, explained string }{
 
 	"replace_worker_errors": {"replace_worker_errors: [404, 500]", "replace_worker_errors 404 500"},
 	"trace":                 {"trace: false", "trace false"},
+	"cache":                 {"cache: {ttl: 10s, stale_for: 0s, ignore_cookies: [_ga*, theme]}", "cache true (ttl 10s, stale_for 0s, ignore_cookies _ga* theme)"},
 	"judge":                 {"judge: false", "judge false"},
 	"log":                   {"log: false", "log false"},
 	"body":                  {"action: respond, body: hello", "respond with 200 and text/plain"},

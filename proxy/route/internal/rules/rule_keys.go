@@ -24,6 +24,7 @@ const (
 	keyRewriteQuery
 	keyRewriteResponse
 	keyCompress
+	keyCache
 	keyBodyBytes
 	keyResponseTimeout
 	keyReplaceWorkerErrors
@@ -94,6 +95,10 @@ var ruleKeys = [keyCount]struct {
 		isSet:    func(r *fsm.Rule) bool { return r.Compress != nil },
 		describe: func(r *Rule) string { return "compress " + strconv.FormatBool(*r.Compress) },
 	},
+	keyCache: {
+		isSet:    func(r *fsm.Rule) bool { return r.Cache.Enabled != nil },
+		describe: (*Rule).describeCache,
+	},
 	keyTrace: {
 		isSet:    func(r *fsm.Rule) bool { return r.Trace != nil },
 		describe: func(r *Rule) string { return "trace " + strconv.FormatBool(*r.Trace) },
@@ -146,4 +151,19 @@ func (r *Rule) describeAction() string {
 		return r.fixed.describe()
 	}
 	return r.Action
+}
+
+func (r *Rule) describeCache() string {
+	if !*r.Cache.Enabled {
+		return "cache false"
+	}
+	var settings []string
+	if r.Cache.TTL > 0 {
+		settings = append(settings, "ttl "+textfmt.Duration(time.Duration(r.Cache.TTL)*time.Millisecond))
+	}
+	settings = append(settings, "stale_for "+textfmt.Duration(time.Duration(r.Cache.StaleFor)*time.Millisecond))
+	if len(r.Cache.IgnoreCookies) > 0 {
+		settings = append(settings, "ignore_cookies "+strings.Join(r.Cache.IgnoreCookies, " "))
+	}
+	return "cache true (" + strings.Join(settings, ", ") + ")"
 }
