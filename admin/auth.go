@@ -162,7 +162,7 @@ func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, need per
 		s.uses.Store(t.Name, time.Now())
 		return caller{Name: t.Name, Role: t.Role, Balancer: t.Balancer, TeamTokens: s.teamTokens(t.Balancer), hasToken: true}, nil
 	case t.Role == api.RoleDeploy:
-		why = "token " + t.Name + " has the deploy role, which can only drain, hold, release, roll and roll out in the balancer " + t.Balancer + "; ask an operator"
+		why = "token " + t.Name + " has the deploy role, which can only drain, hold, release, purge, roll and roll out in the balancer " + t.Balancer + "; ask an operator"
 	case t.replicated:
 		why = "token " + t.Name + " has the " + t.Role + " role"
 	default:

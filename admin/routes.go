@@ -105,6 +105,7 @@ func (s *Server) apiRoutes() []route {
 		serve(s, api.GetSettingsHistory, s.getSettingsHistory),
 		serve(s, api.ListHosts, s.listHosts),
 		decide(s, api.ForgetHosts, (*control.Call).ForgetHosts),
+		decide(s, api.PurgeCache, (*control.Call).PurgeCache),
 		decide(s, api.FinalizeUpgrade, (*control.Call).FinalizeUpgrade),
 
 		serve(s, api.ListTokens, s.listTokens),

@@ -133,6 +133,8 @@ func exampleRequest(pattern string) (method, target, body string) {
 		body = `{"percent": 10}`
 	case "/api/v1/contexts/forget":
 		body = `{"context": "/gone"}`
+	case "/api/v1/cache/purge":
+		body = `{"url_prefix": "/"}`
 	case "/api/v1/hosts/forget":
 		body = `{"hosts": ["old.example"]}`
 	case "/api/v1/contexts/drain", "/api/v1/contexts/resolve":
@@ -200,6 +202,7 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"GET /api/v1/openapi.json":                     {"none", ""},
 	"POST /api/v1/workers/{route}/weight":          {"drain", ""},
 	"GET /api/v1/hosts":                            {"view", ""},
+	"POST /api/v1/cache/purge":                     {"drain", ""},
 	"POST /api/v1/hosts/forget":                    {"admin", ""},
 	"POST /api/v1/contexts/forget":                 {"admin", ""},
 	"POST /api/v1/contexts/drain":                  {"drain", "view"},
@@ -246,6 +249,8 @@ func withTokens(c *testConfig) {
 
 func TestEveryRouteWithEveryRole(t *testing.T) {
 	s := startFullServer(t, withTokens)
+	finalized := startFullServer(t, withTokens)
+	finalized.Cluster.MustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
 	table := s.routeTable()
 	if len(table) != len(expectedRoles) {
 		t.Errorf("%d routes, want %d", len(table), len(expectedRoles))
@@ -256,6 +261,10 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 		if !ok {
 			t.Errorf("%s is missing from expectedRoles", rt.pattern)
 			continue
+		}
+		server := s
+		if rt.endpoint.Name == api.PurgeCache.Name { // it needs the newest schema version
+			server = finalized
 		}
 		method, target, body := exampleRequest(rt.pattern)
 		for _, token := range append([]string{""}, order...) {
@@ -268,7 +277,8 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 				if token != "" {
 					header = []string{"Authorization", "Bearer " + token}
 				}
-				if code, changed := s.request(t, method, target, body, header...); code != success || changed != changes {
+				code, changed := server.request(t, method, target, body, header...)
+				if code != success || changed != changes {
 					t.Errorf("%s %s with token %q: %d, changed %t; want %d, %t", method, target, token, code, changed, success, changes)
 				}
 			}

@@ -8,7 +8,7 @@ import (
 
 // RuleCache configures the caching of the responses to the requests that a rule matches.
 type RuleCache struct {
-	Enabled       bool          `key:"enabled" default:"true" short:"yes" doc:"false: cache nothing, which overrides a later rule. cache: true and cache: false are short for this setting"`
+	Enabled       bool          `key:"enabled" default:"true" short:"yes" doc:"false: cache nothing, which overrides a later rule. The short form gives this value in place of the section"`
 	TTL           time.Duration `key:"ttl" also:"default_ttl|max_age|lifetime|expire" default:"0s" max:"365d" doc:"Lifetime of a response to an anonymous request, if the response states none. 0: such a response is not stored"`
 	StaleFor      time.Duration `key:"stale_for" also:"stale|stale_if_error|grace" default:"10m" max:"365d" doc:"How long an expired response can be served while no worker can answer. 0: never"`
 	IgnoreCookies []string      `key:"ignore_cookies" also:"cookies|strip_cookies" doc:"Cookies that are removed from the request, so that it can count as anonymous. A final * matches the rest of a name, as in _ga*"`

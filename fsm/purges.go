@@ -27,9 +27,12 @@ type Purge struct {
 }
 
 // String returns the host and the percent-encoded prefix, such as "shop.example/sale%20items".
-func (p Purge) String() string {
+func (p Purge) String() string { return p.Host + p.EncodedPrefix() }
+
+// EncodedPrefix returns the prefix as printable ASCII, in a form that decodes to the same path.
+func (p Purge) EncodedPrefix() string {
 	const hexDigits = "0123456789ABCDEF"
-	text := []byte(p.Host)
+	var text []byte
 	for _, b := range []byte(p.Prefix) {
 		if b <= ' ' || b >= 0x7f || strings.IndexByte(`"#%;<>?\`, b) >= 0 {
 			text = append(text, '%', hexDigits[b>>4], hexDigits[b&15])

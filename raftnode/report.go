@@ -62,6 +62,8 @@ type Report struct {
 
 	TokensUsed map[string]time.Time `json:"tokens_used,omitempty"` // when each admin token was last used, by name
 
+	Purges uint64 `json:"purges,omitempty"` // the number of cache purges that its requests obey
+
 	Rollouts []errorrate.Step `json:"rollouts,omitempty"` // the outcomes of this replica's requests in each rollout
 
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file

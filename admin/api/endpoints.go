@@ -298,6 +298,15 @@ var (
 	ForgetHosts = endpoint.Endpoint[ForgetHostsRequest, ForgottenHosts]{
 		Name: "ForgetHosts", Method: http.MethodPost, Path: "/api/v1/hosts/forget", Role: RoleAdmin, MaxBody: fsm.MaxCommandBytes,
 	}
+
+	// PurgeCache deletes cached responses on all replicas.
+	//
+	// It succeeds only if every replica confirms the purge within 2 s. Otherwise the response is 503 with
+	// the code `purge_unconfirmed`, and each replica applies the purge when it catches up. The response is
+	// 409 until the upgrade to 0.10.0 is finalized.
+	PurgeCache = endpoint.Endpoint[PurgeRequest, PurgeResult]{
+		Name: "PurgeCache", Method: http.MethodPost, Path: "/api/v1/cache/purge", Role: RoleDrain, AdmitsDeploy: true,
+	}
 )
 
 // Rollout

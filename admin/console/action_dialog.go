@@ -59,6 +59,7 @@ var actions = map[string]struct {
 	"lead":           {"Transfer leadership to", "replicas transfer", api.TransferLeadership.Describe()},
 	"move":           {"Move the floating IP to", "floating-ips move", api.MoveFloatingIP.Describe()},
 	"remove-replica": {"Remove replica", "replicas remove", api.RemoveReplica.Describe()},
+	"purge":          {"Purge the cache", "cache purge", api.PurgeCache.Describe()},
 
 	"rollout-start":    {"Start a rollout", "rollout start", api.StartRollout.Describe()},
 	"rollout-pause":    {"Pause the rollout", "rollout pause", api.PauseRollout.Describe()},
@@ -97,6 +98,11 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		return a, nil
 	case a.RolloutAction() != "":
 		a.setRolloutStage(c.Status())
+		return a, nil
+	case a.Do == "purge": // purge_dialog.js shows the result
+		a.Stage = "ask"
+		a.Done = false
+		a.Leaderless = c.Status().Cluster.Leader == ""
 		return a, nil
 	case a.Do == "add":
 		a.Worker = v.Get("name") // the new worker's name; present once the form has been submitted

@@ -223,6 +223,7 @@ document.addEventListener('input', e => {
   form.dataset.typed = ''
   if ('merge' in e.target.dataset) form.dataset.edited = ''
   for (const wrong of form.querySelectorAll('[role=alert]')) wrong.textContent = '' // the error referred to the old input
+  showPurge(form, null)
   showCommand(form)
 })
 
@@ -232,11 +233,16 @@ document.addEventListener('submit', async e => {
   e.preventDefault()
   if (form.ariaBusy) return
   const open = placeOf(form)
+  showPurge(form, null)
   if (!await currentForm(form)) return
   const wish = filledFields(form, '[data-body]').map(field => [field.name, bodyValue(field)])
-  const { error } = await sendChange(form, form.dataset.send, JSON.stringify(Object.fromEntries(wish)))
+  const { answer, error } = await sendChange(form, form.dataset.send, JSON.stringify(Object.fromEntries(wish)))
   if (error) {
     showError(form, error)
+    return
+  }
+  if (form.querySelector('.purged')) {
+    showPurge(form, answer)
     return
   }
   const about = [...new FormData(form), ['done', '1']].filter(([name, value]) => value && !['by', 'page', 'reason'].includes(name))

@@ -29,6 +29,7 @@ var changesWithReason = map[string]string{
 	"POST /api/v1/contexts/hold":        `"context": "/api",`,
 	"POST /api/v1/contexts/forget":      `"context": "/gone",`,
 	"POST /api/v1/hosts/forget":         `"hosts": ["old.example"],`,
+	"POST /api/v1/cache/purge":          `"url_prefix": "/",`,
 	"POST /api/v1/rollouts/start":       `"context": "/api", "to": "blue",`,
 	"POST /api/v1/rollouts/pause":       `"context": "/shop",`,
 	"POST /api/v1/tokens":               `"name": "bob", "role": "view",`,

@@ -57,6 +57,7 @@ type Observer interface {
 	Status() api.Status
 	Drained(context.Context, fsm.JVMRoute, appid.ID) api.Drain
 	Unconfirmed(ctx context.Context, index uint64) []string
+	UnconfirmedPurges(ctx context.Context, count uint64) []string
 	Rollout(*fsm.State, *fsm.Rollout) api.Rollout
 	Roll(*fsm.Roll) api.Roll
 	SettingsBase(ifIndex string, d fsm.Disclosure) (*fsm.State, uint64, error)

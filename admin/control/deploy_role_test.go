@@ -60,7 +60,7 @@ func TestDeployTokenChangesOnlyItsOwnWorkers(t *testing.T) {
 		a.CallAs("admin", "POST /api/v1/workers/stage-blue/"+action, `{}`).WantStatus(200)
 	}
 	weight := a.CallAs("prod-ci", "POST /api/v1/workers/prod-blue/weight", `{"percent": 50}`)
-	apitest.WantContains(t, weight.WantRejected(401, "").Detail, "can only drain, hold, release, roll and roll out in the balancer prod")
+	apitest.WantContains(t, weight.WantRejected(401, "").Detail, "can only drain, hold, release, purge, roll and roll out in the balancer prod")
 }
 
 func TestDeployTokenChangesOnlyItsOwnSites(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/admin/api"
 	"github.com/quorate/quorate/fsm"
@@ -50,6 +51,8 @@ func (s deployScope) checkCommand(c *fsm.Command) string {
 	case c.Op == fsm.OpLiveVersion:
 		v := c.LiveVersion()
 		return s.checkOwner("live version", v.Alias+string(v.Path), v.Balancer)
+	case c.Op == fsm.OpPurge:
+		return s.checkPurge(*c.Purge())
 	case !isDeployment:
 		return "this change concerns the whole cluster; ask an operator"
 	case c.Op == fsm.OpRollout:
@@ -127,6 +130,36 @@ func (s deployScope) siteAdvice() string {
 		return "name the workers, or ask an operator to declare a site for " + s.balancer
 	}
 	return "name the workers, or one of its own sites, as in --context " + sites[0].Hosts[0] + sites[0].Path
+}
+
+// checkPurge refuses a purge that can match a URL of another balancer. Its prefix can end within a
+// segment, so /shop also matches /shopping.
+func (s deployScope) checkPurge(p fsm.Purge) string {
+	const advice = "; use the host and the path of one of its own sites, or ask an operator"
+	site := s.state.SiteAt(p.Host, fsm.Path(p.Prefix))
+	switch {
+	case p.Host == "":
+		return p.String() + " without a host name covers all balancers" + advice
+	case site == nil:
+		return p.String() + " belongs to no declared site" + advice
+	case site.Balancer != s.balancer:
+		return p.String() + " belongs to the balancer " + site.Balancer + advice
+	}
+	// No site's path has a NUL, so this finds the site of the paths that continue the last segment.
+	outer := s.state.SiteAt(p.Host, fsm.Path(p.Prefix+"\x00"))
+	if outer != nil && outer.Balancer != s.balancer {
+		return p.String() + " is also the start of paths of the balancer " + outer.Balancer + "; add a final slash, or ask an operator"
+	}
+	for _, declared := range s.state.Settings().Sites {
+		if !strings.HasPrefix(declared.Path, p.Prefix) {
+			continue
+		}
+		inner := s.state.SiteAt(p.Host, fsm.Path(declared.Path))
+		if inner != nil && inner.Balancer != s.balancer {
+			return p.String() + " includes " + p.Host + inner.Path + " of the balancer " + inner.Balancer + "; use a longer prefix, or ask an operator"
+		}
+	}
+	return ""
 }
 
 // isOwnToken reports whether a name is that of a deploy token of the balancer. The hold of a worker has

@@ -18,6 +18,8 @@ type Error struct {
 	Earliest string   `json:"earliest,omitempty"` // for the code `before_history`: the start of the history
 	Line     int      `json:"line,omitempty"`     // the invalid line of a configuration, unless `detail` lists several errors with their lines
 	Notes    []string `json:"notes,omitempty"`    // further lines for people, such as where each replica has looked for a request ID
+
+	Unconfirmed []string `json:"unconfirmed,omitempty"` // for the code `purge_unconfirmed`: the replicas that have not confirmed the purge
 }
 
 func (e *Error) Error() string { return e.Detail }
@@ -57,6 +59,7 @@ const (
 	Unavailable       Code = "unavailable"
 	NoQuorum          Code = "no_quorum"
 	OutcomeUnknown    Code = "outcome_unknown"
+	PurgeUnconfirmed  Code = "purge_unconfirmed"
 	BeforeHistory     Code = "before_history"
 )
 
@@ -89,6 +92,7 @@ var Kinds = []Kind{
 	{Unavailable, http.StatusServiceUnavailable, "not available", "The request cannot be served now. A change may have been applied in part"},
 	{NoQuorum, http.StatusServiceUnavailable, "not agreed", "No quorum has confirmed this replica's state. Nothing was changed"},
 	{OutcomeUnknown, http.StatusServiceUnavailable, "not agreed", "The change was not confirmed in time, so it may or may not have been applied"},
+	{PurgeUnconfirmed, http.StatusServiceUnavailable, "not confirmed", "The purge is recorded, but the replicas in `unconfirmed` may not have applied it yet"},
 	{BeforeHistory, http.StatusServiceUnavailable, "history not readable", "The point in time is too old. `earliest` gives the start of the history"},
 }
 

@@ -47,6 +47,7 @@ var operatorActions = []operatorAction{
 	{share: 2, do: suspendBriefly("hold", true)},
 	{share: 1, do: (*localRunner).changeWeight, feature: feature.Weights},
 	{share: 1, do: (*localRunner).reloadUnchanged},
+	{share: 1, do: (*localRunner).purgeCache, feature: feature.Cache},
 	{share: 2, do: (*localRunner).suspendTCPWorker, feature: feature.TCP},
 }
 
@@ -151,6 +152,12 @@ func (l *localRunner) changeWeight(ctx context.Context, rng *rand.Rand) {
 
 func (l *localRunner) reloadUnchanged(ctx context.Context, rng *rand.Rand) {
 	l.sendOrder(ctx, rng, reloadOrder)
+}
+
+// purgeCache purges the application of a random worker.
+func (l *localRunner) purgeCache(ctx context.Context, rng *rand.Rand) {
+	prefix := feature.Host + l.randomWorker(rng).App
+	l.sendOrder(ctx, rng, order{"purge " + prefix, api.PurgeCache.Request(api.PurgeRequest{URLPrefix: prefix})})
 }
 
 // order is a request to the admin API, with its description for the history.

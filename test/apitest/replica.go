@@ -37,6 +37,8 @@ type Replica struct {
 	Lagging     []string // the replicas that do not confirm a change
 	ProbeFails  bool
 
+	PurgesOf map[string]uint64 // the number of purges that a replica confirms; all, if it is not listed
+
 	CurrentStatus api.Status
 	DrainProgress func(fsm.JVMRoute, appid.ID) api.Drain
 	Unready       func(raftnode.ReadinessQuery) map[string]string
@@ -152,6 +154,16 @@ func (r *Replica) Drained(_ context.Context, worker fsm.JVMRoute, id appid.ID) a
 
 func (r *Replica) Unconfirmed(context.Context, uint64) []string {
 	return append([]string{}, r.Lagging...)
+}
+
+func (r *Replica) UnconfirmedPurges(_ context.Context, count uint64) (names []string) {
+	for name, confirmed := range r.PurgesOf {
+		if confirmed < count {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func (r *Replica) Rollout(s *fsm.State, x *fsm.Rollout) api.Rollout {

@@ -39,6 +39,7 @@ const (
 	TCP                 = "tcp"
 	Databases           = "databases"
 	MissingFiles        = "missing-files"
+	Cache               = "cache"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -138,6 +139,7 @@ var All = []Feature{
 	{Name: TCP, Text: "TCP listeners forward connections to balancers that also have HTTP workers or declared sites", configure: addTCPWorkers},
 	{Name: Databases, Text: "a TCP listener follows the one of two workers that passes a health check", configure: addDatabases},
 	{Name: MissingFiles, Text: "a client requests scripts that only one worker has, with the session of another"},
+	{Name: Cache, Text: "a rule enables the cache, and the operator purges it", configure: addCache},
 }
 
 // HasChecks reports whether any application has a health check.

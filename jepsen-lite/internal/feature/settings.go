@@ -165,8 +165,12 @@ func addResponses(s *Settings) {
 	s.probe(Probe{Path: "/shop/fixed/world", Status: status})
 	s.rule(`path_regex: "^/shop/(.*)", request_headers: {set: {X-Page: $1, X-Original-URI: $request_uri}}`)
 	s.rule(`path_prefix: /shop/fixed, log: %s`, s.oneOf("false", "true"))
-	// The checks expect each request of the clients to reach a worker, so the rule is for another path.
-	s.rule(`path_prefix: /shop/cached, cache: {enabled: true, ttl: 1s, stale_for: 0s, ignore_cookies: [_ga*]}`)
+}
+
+// addCache enables the cache for a path that the clients do not request, because the checks expect
+// each of their requests to reach a worker.
+func addCache(s *Settings) {
+	s.rule(`path_prefix: /shop/cached, cache: {enabled: true, ttl: %s, stale_for: 0s, ignore_cookies: [_ga*]}`, s.oneOf("1s", "1m"))
 }
 
 // addApplicationSettings overrides the balancer's settings for single applications. Only Solo, whose

@@ -59,6 +59,7 @@ var flagNames = map[string]nameSource{
 // argumentNames says what the positional arguments of each command complete, in order. The last
 // one repeats if the command's usage line ends with an ellipsis.
 var argumentNames = map[string][]nameSource{
+	"cache purge":        {contextPaths},
 	"certificates renew": {certificateHosts},
 	"contexts forget":    {outagePaths},
 	"drain":              {workerNames},

@@ -173,6 +173,10 @@ func foreignChanges(backup string) []foreignChange {
 		{"POST /api/v1/rollouts/finish", "", billing, 200},
 		{"POST /api/v1/rollouts/set-live", "", `{"context": "portal.example/billing", "all": true}`, 200},
 
+		{"POST /api/v1/cache/purge", "", `{"url_prefix": "portal.example/billing/"}`, 200},
+		{"POST /api/v1/cache/purge", "", `{"url_prefix": "portal.example/"}`, 200},
+		{"POST /api/v1/cache/purge", "", `{"url_prefix": "/"}`, 200},
+
 		{"POST /api/v1/settings", "", `shared: {no_context_status: 410}`, 200},
 		{"POST /api/v1/workers", "", `{"name": "static", "url": "http://127.0.0.1:1", "contexts": ["/static"]}`, 200},
 		{"DELETE /api/v1/workers/{route}", "legacy-1", `{}`, 200},

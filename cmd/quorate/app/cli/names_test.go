@@ -69,7 +69,7 @@ var namedChanges = []namedChange{
 
 // unnamedChanges lists the changing routes that select no existing application or worker.
 var unnamedChanges = []string{
-	"POST /api/v1/workers", "POST /api/v1/hosts/forget", "POST /api/v1/settings", "POST /api/v1/restore",
+	"POST /api/v1/workers", "POST /api/v1/hosts/forget", "POST /api/v1/cache/purge", "POST /api/v1/settings", "POST /api/v1/restore",
 	"POST /api/v1/tokens", "POST /api/v1/tokens/revoke", "POST /api/v1/certificates/{host}/renew", "POST /api/v1/certificates/rotate-account-key",
 	"POST /api/v1/init", "DELETE /api/v1/replicas/{replica}", "POST /api/v1/transfer", "POST /api/v1/floating-ips/{address}/move",
 	"POST /api/v1/upgrade/finalize", "POST /api/v1/reload", "POST /api/v1/logs/reopen", "POST /api/v1/restart",

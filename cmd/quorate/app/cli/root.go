@@ -83,6 +83,7 @@ the replicas share the registrations through Raft.`,
 		deploy.HoldCommand(g),
 		deploy.ReleaseCommand(g),
 		deploy.RolloutCommand(g),
+		cacheCommand(g),
 
 		replay.Command(g),
 

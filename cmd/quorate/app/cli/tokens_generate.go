@@ -30,9 +30,9 @@ func tokensGenerateCommand(g *cmdutil.Globals) *cobra.Command {
 		Long: `Prints the token, which is not stored, and a line with its hash. Add that line
 to admin.tokens_file and reload the replica. The "view" role is read-only,
 "drain" can also drain, hold and release workers, set weights, read requests,
-and pause or roll back a rollout, and "admin" has full access. The "deploy" role
-can read, and can drain, hold, release, roll and roll out in one balancer.
-The history attributes changes to NAME.
+purge the cache, and pause or roll back a rollout, and "admin" has full access.
+The "deploy" role can read, and can drain, hold, release, purge, roll and roll
+out in one balancer. The history attributes changes to NAME.
 
 With --out, the token goes to a new file, and only the line is printed.`,
 		Example: `  quorate tokens generate ops --role drain

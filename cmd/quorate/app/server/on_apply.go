@@ -127,6 +127,8 @@ func logEvent(log *slog.Logger, before *fsm.State, a raftnode.Applied, c *fsm.Co
 		message, args = "outage ended", []any{"context", string(v.Context), "alias", v.Alias, "worker", string(v.Route), "by", c.By, "what", v.Detail, "index", a.Index}
 	case fsm.EventForgetHost:
 		message, args = "host name forgotten", []any{"alias", v.Alias, "by", c.By, "reason", c.Reason, "index", a.Index}
+	case fsm.EventCachePurge:
+		message, args = "cache purged", []any{"what", v.Detail, "by", c.By, "index", a.Index}
 	case fsm.EventRoll:
 		message, args = "rolling deployment changed", []any{"context", string(v.Context), "alias", v.Alias, "what", v.Detail, "by", c.By, "index", a.Index}
 	case fsm.EventLiveVersion:

@@ -107,6 +107,7 @@ func TestEventsHaveTheirLogMessages(t *testing.T) {
 		{fsm.EventOutage, "/x", `WARN msg="outage started" context=/x alias=a worker=w1 what=d index=7`},
 		{fsm.EventRecover, "/x", `INFO msg="outage ended" context=/x alias=a worker=w1 by=ops what=d index=7`},
 		{fsm.EventForgetHost, "", `INFO msg="host name forgotten" alias=a by=ops reason=r index=7`},
+		{fsm.EventCachePurge, "", `INFO msg="cache purged" what=d by=ops index=7`},
 		{fsm.EventRoll, "/x", `INFO msg="rolling deployment changed" context=/x alias=a what=d by=ops index=7`},
 		{fsm.EventRollout, "/x", `INFO msg="rollout changed" context=/x alias=a what=d by=ops index=7`},
 		{fsm.EventSettings, "", `INFO msg="shared keys changed" what=d by=ops via=lb1 index=7 reason=r`},

@@ -49,6 +49,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Applications:  s.applicationErrors(),
 		Rollouts:      s.rollouts.WithLosses(s.proxy.Table().RolloutOutcomes()),
 		TokensUsed:    s.admin.TokenUses(),
+		Purges:        s.obeyedPurges(),
 		Moved:         s.control.LastTransfer(),
 	}
 	for _, w := range unreachable {

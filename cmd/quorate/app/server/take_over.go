@@ -48,6 +48,8 @@ type takeover struct {
 	routes   atomic.Uint64 // the index that it has confirmed
 	mu       sync.Mutex    // keeps the states in order
 	sent     uint64        // the index of the last one
+
+	purges atomic.Pointer[sentPurges] // nil until a state is sent
 }
 
 // awaitStart tells the predecessor that the configuration is valid, and waits until the data directory is free.
@@ -190,6 +192,7 @@ func (t *takeover) sendState(a raftnode.Applied) {
 	if a.Index > max(t.sent, t.start.Index) && a.State.WriteSnapshot(&snapshot) == nil {
 		t.Send(handover.Message{State: &handover.State{Index: a.Index, Snapshot: snapshot.Bytes()}})
 		t.sent = a.Index
+		t.notePurges(a.State.Purges().Count, a.Index)
 	}
 }
 

@@ -44,6 +44,7 @@ func consolePages(before uint64) [][2]string {
 		{"draining", "/act?do=drain&worker=app-2"},
 		{"add", "/act?do=add"},
 		{"lead", "/act?do=lead"},
+		{"purge", "/act?do=purge"},
 	}
 }
 

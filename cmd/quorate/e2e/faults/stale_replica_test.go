@@ -61,6 +61,7 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 		api.ReleaseApplication.Request(application),
 		api.ForgetOutage.Request(api.ForgetOutageRequest{Context: "/shop"}),
 		api.ForgetHosts.Request(api.ForgetHostsRequest{Hosts: []string{"shop.example"}}),
+		api.PurgeCache.Request(api.PurgeRequest{URLPrefix: "/"}),
 		api.StartRollout.Request(api.RolloutRequest{Context: "/shop", To: "green"}),
 		api.PauseRollout.Request(rollout),
 		api.ResumeRollout.Request(rollout),

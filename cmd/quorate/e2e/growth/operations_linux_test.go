@@ -142,9 +142,9 @@ var unmeasured = []string{
 	// It needs a terminal.
 	"replay step",
 	// They only list their subcommands.
-	"config", "replay", "rollout", "upgrade",
+	"cache", "config", "replay", "rollout", "upgrade",
 	// They make other changes.
-	"certificates renew", "certificates rotate-account-key", "config revert", "contexts forget", "floating-ips move", "hosts forget",
+	"cache purge", "certificates renew", "certificates rotate-account-key", "config revert", "contexts forget", "floating-ips move", "hosts forget",
 	"init", "recover", "reload", "replay import", "replicas remove", "replicas transfer", "restart", "restore",
 	"rollout finish", "rollout pause", "rollout promote", "rollout resume", "rollout rollback", "rollout set-live", "rollout start",
 	"tokens add", "tokens revoke", "upgrade finalize", "workers add", "workers roll",
