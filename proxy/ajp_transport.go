@@ -18,7 +18,7 @@ import (
 // a keep-alive timeout, and WildFly closes connections after 60 s.
 const ajpIdleTimeout = 50 * time.Second
 
-var ajpProtocol = protocol{open: openAJP, pingsIdle: true, keepsHost: true, idleTimeout: ajpIdleTimeout}
+var ajpProtocol = protocol{marksEnd: true, open: openAJP, pingsIdle: true, keepsHost: true, idleTimeout: ajpIdleTimeout}
 
 // An ajpTransport implements transport for AJP/1.3. The worker requests each part of the body, so one
 // goroutine both sends and receives, and no bodyPump is needed.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/cache"
 )
 
 // isCacheable reports whether a shared cache may reuse a response, which was parsed from b, for other
@@ -47,19 +48,7 @@ func forbidsSharing(directive string) bool {
 
 // cacheDirectives yields the items of the Cache-Control headers of r, which was parsed from b.
 func cacheDirectives(r *http1.Response, b []byte) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for i := range r.Fields {
-			f := &r.Fields[i]
-			if !strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(b)), "Cache-Control") {
-				continue
-			}
-			for directive := range strings.SplitSeq(bytesconv.UnsafeString(f.Value.Of(b)), ",") {
-				if !yield(strings.TrimSpace(directive)) {
-					return
-				}
-			}
-		}
-	}
+	return cache.Headers{Fields: r.Fields, Buffer: b}.Items("Cache-Control")
 }
 
 // overridesCacheControl reports whether a CDN obeys a header instead of Cache-Control (RFC 9213). Without a lifetime,

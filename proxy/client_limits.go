@@ -22,7 +22,12 @@ type clientLimits struct {
 }
 
 // checkRateLimit responds with 429 to a request that exceeds its rate limit.
-func checkRateLimit(x *exchange) *local.Response { return applyRateLimit(x, x.p, false) }
+func checkRateLimit(x *exchange) *local.Response {
+	if x.isRefresh() { // the original request has been counted
+		return nil
+	}
+	return applyRateLimit(x, x.p, false)
+}
 
 // explainRateLimit reads the bucket of a running replica without taking a token.
 func explainRateLimit(x *exchange, _ *Inspection) *local.Response {

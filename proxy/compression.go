@@ -41,8 +41,11 @@ func (x *exchange) planForWorker(b []byte, length int64) (plan compress.Plan) {
 
 // bodyKey identifies the bodies of the request's path within its application.
 func (x *exchange) bodyKey() memstore.Key {
-	host := x.attempt.decision.Context.ID().Host
-	return memstore.Key{Kind: memstore.Bodies, Owner: host, Balancer: x.result.balancer, Path: x.facts.Path.Match}
+	key := memstore.Key{Kind: memstore.Bodies, Balancer: x.result.balancer, Path: x.facts.Path.Match}
+	if c := x.attempt.decision.Context; c != nil { // a stale response needs no worker
+		key.Owner = c.ID().Host
+	}
+	return key
 }
 
 // planForFile returns the plan for a file. x.resp must hold the headers of its complete response, parsed from b.

@@ -66,12 +66,13 @@ type exchange struct {
 // observed is what the request log, tracing, the queues and HTTP/2 workers keep of a running request. It is allocated
 // separately, so that the exchange stays in its size class.
 type observed struct {
-	slots    slots
-	http2    *http2Transport // allocated on first use
-	running  runningRequest
-	trace    traceState
-	attempts []requestlog.Attempt  // see attempt_log.go; their strings never alias a buffer
-	first    [1]requestlog.Attempt // the initial memory of attempts
+	slots         slots
+	http2         *http2Transport // allocated on first use
+	cachingMemory *caching        // allocated on first use
+	running       runningRequest
+	trace         traceState
+	attempts      []requestlog.Attempt  // see attempt_log.go; their strings never alias a buffer
+	first         [1]requestlog.Attempt // the initial memory of attempts
 }
 
 // requestState holds the values that belong to a single request. reset replaces it in one
@@ -88,6 +89,7 @@ type requestState struct {
 	dispatch dispatch  // the selection of workers
 	attempt  attempt   // the current attempt on a worker
 	trip     roundTrip // that attempt's current use of a connection
+	caching  *caching  // nil unless a rule enables the cache
 	resumeAt resumePoint
 	badPath  route.Reason // why the request target is refused, or route.None
 	grpc     bool         // the request is a gRPC call
@@ -305,6 +307,9 @@ func (x *exchange) serve() {
 	}
 	x.facts.PartialBody = x.body.present && !x.body.complete
 	x.facts.Now = x.timing.start.UnixNano()
+	if x.hasRules && x.matched.Cache() != nil {
+		x.beginCaching()
+	}
 	x.dispatch.tryWorkers()
 }
 
@@ -335,6 +340,7 @@ func (x *exchange) recoverPanic() {
 	x.trip.release(false, 0)
 	x.attempt.end()
 	x.dispatch.endWait()
+	x.response.abandonFill()
 	if x.result.status == 0 {
 		x.response.writeLocal(&local.Response{Status: 500, Message: "An internal error occurred in the load balancer.", Close: true, Outcome: outcome.ProxyError})
 		return

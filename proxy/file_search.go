@@ -57,6 +57,7 @@ func (s *dispatch) beginSearch(d *route.Decision, kind route.FileKind) bool {
 		x.p.searches.remember(key, count, now)
 		return false
 	}
+	x.caching.noteSearch(x)
 	s.search = &fileSearch{borrower: *d, kind: kind, key: key, isExcused: d.ExcusesMissingFile(kind),
 		supplier: lenders.LastSupplier(), lenders: order, position: position, asked: []*route.Node{d.Node}, left: limit,
 		deadline: parking.Earliest(now.Add(maxSearchTime), x.timing.deadline), requestDeadline: x.timing.deadline}

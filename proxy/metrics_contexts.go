@@ -131,7 +131,7 @@ func (s *stats) countForApplication(r *record) {
 	case r.isTunnel, r.Outcome == outcome.Maintenance, r.Outcome == outcome.Refused && class == 5:
 		c.unlisted[class].Add(1)
 		took = -1
-	case r.Context == "" || r.Outcome == outcome.Vanished:
+	case r.Context == "" || r.Outcome == outcome.Vanished || r.Outcome == outcome.Local:
 		c.local[class].Add(1)
 	case r.class == outcome.Exempt:
 		c.responses[class].Add(1)

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/internal/auth"
+	"github.com/quorate/quorate/proxy/internal/cache"
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/internal/memstore"
@@ -56,7 +57,8 @@ type Proxy struct {
 	auth       *auth.Authenticator
 	files      fileServer
 	compressor *compress.Compressor
-	store      *memstore.Store // of compressed bodies and small files
+	cache      *cache.Cache
+	store      *memstore.Store // of compressed bodies, small files and cached responses
 
 	stats        *stats
 	requests     requestSet
@@ -108,6 +110,7 @@ func New(c Config) (*Proxy, error) {
 		shutdown:   shutdownState{idleGrace: idleGrace},
 		files:      fileServer{Store: files.NewStore(c.Files, store)},
 		compressor: compress.New(c.Compression, store),
+		cache:      cache.New(store),
 		store:      store,
 		stats:      newStats(),
 		goroutines: goroutines.New(),

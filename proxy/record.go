@@ -83,6 +83,9 @@ func (x *exchange) finishRequest() {
 	if x.result.failedOver || x.result.outcome == outcome.Refused {
 		x.countDisruption(&x.buffers.record)
 	}
+	if x.caching != nil {
+		x.caching.End()
+	}
 	x.p.requests.remove(x) // last, so that a search by ID cannot miss the request
 	x.p.stats.counts.Add(x.shard, countInFlight, -1)
 }
@@ -181,6 +184,10 @@ func (r *record) describeResult(x *exchange) {
 	r.BytesOut = res.sent
 	r.ClosedBy = res.closedBy
 	r.Aborted, r.KeepAlive = x.client.broken, !x.client.closing
+	if x.caching != nil {
+		result, reason := x.caching.Result()
+		r.Cache, r.CacheReason = result.String(), reason.String()
+	}
 	if res.hasGRPCStatus {
 		r.GRPCStatus = res.grpcStatus.Number()
 	}
@@ -222,6 +229,7 @@ func (r *record) summarize(x *exchange) {
 
 	s.Status = r.Status
 	s.GRPCStatus = r.GRPCStatus
+	s.Cache, s.CacheReason = r.Cache, r.CacheReason
 	s.Duration, s.Queued = requestlog.Seconds(r.Duration), requestlog.Seconds(r.Queue)
 	s.ClosedBy, s.Error = r.ClosedBy, r.Error
 	if d.Why == route.NoContext && s.Error == "" {

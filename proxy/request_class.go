@@ -14,6 +14,8 @@ func (x *exchange) class() outcome.Class {
 		return outcome.Background
 	case x.attempt.decision.Exempt:
 		return outcome.Exempt
+	case x.caching != nil && x.result.outcome == outcome.Local: // hits must not hide the failures of the workers
+		return outcome.Background
 	case x.isAsset, x.isMonitor():
 		return outcome.Background
 	}

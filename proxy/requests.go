@@ -46,10 +46,11 @@ const (
 	awaitsResponseBody
 	awaitsClient
 	awaitsStream
+	awaitsCache
 )
 
 var waitNames = [...]string{"admission", "authentication", "request body", "available worker", "queued", "connection", "request body or response",
-	"response", "response body", "client", "stream"}
+	"response", "response body", "client", "stream", "response for the cache"}
 
 func (r *runningRequest) await(what uint32) { r.awaits.Store(what) }
 

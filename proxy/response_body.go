@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/proxy/http1"
@@ -15,6 +16,9 @@ import (
 // writeHeaders, write and end send the response in x.resp from a worker. The arguments are those of
 // downstream.WriteHeaders.
 func (w *responseWriter) writeHeaders(b []byte, length int64, none bool) error {
+	if w.x.caching != nil && w.beginFill(b, length, none) {
+		return nil
+	}
 	return w.writeHeadersWith(w.x.planForWorker(b, length), b, length, none)
 }
 
@@ -41,7 +45,21 @@ func (w *responseWriter) writeFileHeaders(f *files.File, status int, lines strin
 	return w.writeHeadersWith(w.x.planForFile(f, b), b, length, none)
 }
 
+// isFiltered reports whether the cache or the compression must see the body.
+func (w *responseWriter) isFiltered() bool { return w.fill != nil || w.compression.Active() }
+
 func (w *responseWriter) write(b []byte, more bool) error {
+	switch {
+	case w.fill != nil:
+		return w.fill.write(b, more)
+	case w.compression.Active():
+		return w.compression.Write(b, more)
+	}
+	return w.writeUnfiltered(b, more)
+}
+
+// writeAfterFill is write for the output of a cacheFill.
+func (w *responseWriter) writeAfterFill(b []byte, more bool) error {
 	if w.compression.Active() {
 		return w.compression.Write(b, more)
 	}
@@ -71,6 +89,12 @@ func (f *filterOutput) WriteBody(b []byte, more bool) error {
 }
 
 func (w *responseWriter) end(trailers *http1.Chunked) error {
+	if w.fill != nil {
+		isDeferred, err := w.fill.end(trailers)
+		if isDeferred || err != nil {
+			return err
+		}
+	}
 	if w.compression.Active() {
 		err := w.compression.Finish(trailers != nil && hasTrailers(trailers))
 		if w.stopCompressing(); err != nil {
@@ -115,6 +139,29 @@ func (w *responseWriter) writeLarge(b []byte) error {
 	return w.write(b, false)
 }
 
+// maxStoredWrite is the size of the parts of a stored body, between which max_request_time applies.
+const maxStoredWrite = 512 << 10
+
+// writeStored sends a body from memory, after headers that have its length.
+func (w *responseWriter) writeStored(body []byte) error {
+	x := w.x
+	if len(body) > bufferSize && !x.downstream.multiplexed() {
+		if err := w.flushOutput(w.directConn() != nil); err != nil {
+			return err
+		}
+	}
+	for part := range slices.Chunk(body, maxStoredWrite) {
+		if x.result.sent > 0 && x.timing.expired(time.Now()) {
+			return errRequestTimeout
+		}
+		if err := x.downstream.WriteBody(part, false); err != nil {
+			return err
+		}
+		x.result.sent += int64(len(part))
+	}
+	return nil
+}
+
 // directWriteSize is the size above which writePacket sends data immediately instead of buffering it.
 const directWriteSize = 8 << 10
 
@@ -122,7 +169,7 @@ const directWriteSize = 8 << 10
 // coalesced in x.out. Large packets are split or bypass x.out, so that x.out never grows.
 func (w *responseWriter) writePacket(in []byte, from, to int, hasLength bool) error {
 	x, piece := w.x, in[from:to]
-	if w.compression.Active() {
+	if w.isFiltered() {
 		return w.write(piece, false)
 	}
 	if hasLength && len(piece) > directWriteSize {
@@ -148,7 +195,7 @@ func (w *responseWriter) writePacket(in []byte, from, to int, hasLength bool) er
 // directConn returns the connection to which the kernel can move the rest of the body, with splice(2) or sendfile(2).
 // It returns nil if the body must go to write. Call flushOutput before using the connection.
 func (w *responseWriter) directConn() *wire.Conn {
-	if w.compression.Active() {
+	if w.isFiltered() {
 		return nil
 	}
 	return w.x.downstream.spliceConn()
@@ -163,14 +210,29 @@ func (w *responseWriter) flushOutput(moreFollows bool) error {
 
 // holdsBackUntil returns when the caller must call stopHoldingBack, or the zero time if no filter holds output back.
 func (w *responseWriter) holdsBackUntil() time.Time {
-	if !w.compression.Active() {
-		return time.Time{}
+	switch f := w.fill; {
+	case f != nil && f.isHolding:
+		return f.dueAt
+	case w.compression.Active() && (f == nil || f.clientErr == nil):
+		return w.compression.FlushAt()
 	}
-	return w.compression.FlushAt()
+	return time.Time{}
 }
 
-// stopHoldingBack sends the output that a filter holds back, if there is any.
+// stopHoldingBack sends the output that the filters hold back, if there is any.
 func (w *responseWriter) stopHoldingBack() error {
+	f := w.fill
+	if f == nil {
+		return w.flushCompression()
+	}
+	f.release()
+	if f.clientErr == nil {
+		f.clientErr = w.flushCompression()
+	}
+	return f.errorUnlessNeeded()
+}
+
+func (w *responseWriter) flushCompression() error {
 	if !w.compression.Active() {
 		return nil
 	}
@@ -179,5 +241,5 @@ func (w *responseWriter) stopHoldingBack() error {
 
 // hasSentHeaders reports whether the response has begun, and can no longer be withdrawn.
 func (w *responseWriter) hasSentHeaders() bool {
-	return w.x.result.status != 0 && len(w.x.out) == 0 && !w.compression.Active()
+	return w.x.result.status != 0 && len(w.x.out) == 0 && !w.isFiltered()
 }

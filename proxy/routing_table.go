@@ -25,6 +25,7 @@ func (p *Proxy) Reset(index uint64, s *fsm.State) {
 	next, routes := p.follower.Reset(old, s)
 	p.undeployed.followSnapshot(old.State(), next.State())
 	p.publishTable(next, routes)
+	p.cache.RevokeAll() // s does not show the deployments in between, and its purges need not continue the earlier ones
 	p.index.Store(index)
 }
 

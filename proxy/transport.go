@@ -64,6 +64,7 @@ type protocol struct {
 	open        func(*roundTrip) transport // must not allocate in steady state
 	canUpgrade  bool                       // it can switch to another protocol, such as WebSocket
 	pingsIdle   bool                       // prepareRequest checks a connection that the worker may be closing
+	marksEnd    bool                       // a body without a length still has an explicit end
 	keepsHost   bool                       // the worker receives the client's Host, regardless of upstream.preserve_host
 	idleTimeout time.Duration              // the longest idle time of a connection; 0 selects the pool's default
 }

@@ -35,9 +35,10 @@ const (
 	waitExpired
 	waitAbandoned
 	waitOverLimit
+	waitCached
 )
 
-var waitResults = [...]string{waitForwarded: "forwarded", waitExpired: "expired", waitAbandoned: "abandoned", waitOverLimit: "over_limit"}
+var waitResults = [...]string{waitForwarded: "forwarded", waitExpired: "expired", waitAbandoned: "abandoned", waitOverLimit: "over_limit", waitCached: "cached"}
 
 var (
 	descWaiting = newDesc("http_requests_waiting", "Requests that wait for a worker that is expected back.")

@@ -105,6 +105,8 @@ func (l *accessLine) record(s *fsm.State) Request {
 	r.Client = l.value(`"client":`)
 	r.Method = l.value(`"method":`)
 	r.Error = l.value(`"error":`)
+	r.Cache = l.value(`"cache":`)
+	r.CacheReason = l.value(`"cache_reason":`)
 	r.Queued = parseSeconds(l.value(`"queue_duration":`))
 	r.BytesIn, _ = strconv.ParseInt(l.value(`"bytes_in":`), 10, 64)
 	r.BytesOut, _ = strconv.ParseInt(l.value(`"bytes_out":`), 10, 64)
@@ -113,7 +115,7 @@ func (l *accessLine) record(s *fsm.State) Request {
 	if route := l.value(`"route_wanted":`); route == r.Worker || s.Knows(fsm.JVMRoute(route)) { // any other can be part of a secret
 		r.SessionRoute = route
 	}
-	for _, name := range []*string{&r.Listener, &r.Protocol, &r.Balancer, &r.Context, &r.Site, &r.Worker, &r.ClosedBy} {
+	for _, name := range []*string{&r.Listener, &r.Protocol, &r.Balancer, &r.Context, &r.Site, &r.Worker, &r.ClosedBy, &r.Cache, &r.CacheReason} {
 		*name = shortCopy(*name, maxText) // Safe takes these for immutable
 	}
 	if l.value(`"attempts":`) == "1" { // the log does not describe the attempts of a retried request

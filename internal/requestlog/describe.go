@@ -21,6 +21,8 @@ func (r *Request) Cause() string {
 	switch failedAttempt := slices.IndexFunc(r.Attempts, hasError); {
 	case r.Status == statusClientLeft:
 		return "the client disconnected before the response"
+	case r.Cache == "stale" && r.CacheReason == "outage":
+		return "a stale response has replaced a failure: " + cmp.Or(r.Error, r.Kind.Meaning())
 	case r.Error != "":
 		return r.Error
 	case r.lacksFile() && r.Status < 400:
@@ -64,6 +66,8 @@ func (r *Request) Outcome() string {
 		return fmt.Sprintf("in flight for %s, waiting for: %s", r.Duration, r.Awaited())
 	case r.Status == statusClientLeft:
 		text = "no response"
+	case r.IsFromCache():
+		text = fmt.Sprintf("%d from the cache", r.Status)
 	case r.ClosedBy == "quorate" && r.Status >= 300 && !r.isFromWorker(), r.Worker == "":
 		text = fmt.Sprintf("%d from quorate", r.Status)
 	default:
@@ -86,6 +90,9 @@ func (r *Request) connectionOutcome() string {
 	}
 	return fmt.Sprintf("forwarded to %s, and closed after %s", r.Worker, r.Duration)
 }
+
+// IsFromCache reports whether the client has got a stored response, and no worker has confirmed it for this request.
+func (r *Request) IsFromCache() bool { return r.Cache == "hit" || r.Cache == "stale" }
 
 // isFromWorker reports whether the client received a worker's status code.
 func (r *Request) isFromWorker() bool {

@@ -43,6 +43,9 @@ type Request struct {
 	Attempts     []Attempt `json:"attempts,omitempty"`      // the calls to workers and authentication services, in order
 	TraceID      string    `json:"trace_id,omitempty"`      // the ID of its [trace](tracing.md)
 
+	Cache       string `json:"cache,omitempty"`        // what the [cache](cache.md#seeing-what-the-cache-does) has done, such as `hit` or `miss`
+	CacheReason string `json:"cache_reason,omitempty"` // why it has not stored the response, or has sent a stale one
+
 	HTTPS    bool `json:"https,omitempty"`    // the client used HTTPS
 	Failover bool `json:"failover,omitempty"` // the session belongs to another worker
 	Stream   bool `json:"stream,omitempty"`   // a tunnel or an event stream, whose duration is not a latency

@@ -39,6 +39,10 @@ func (n *formatter) formatJSON(r *Record, more []optionalField) {
 	b = appendString(b, `,"route_wanted":"`, r.RouteWanted)
 	b = strconv.AppendBool(append(b, `,"route_changed":`...), r.RouteChanged)
 	b = appendInt(b, `,"attempts":`, int64(r.Attempts))
+	if r.Cache != "" {
+		b = appendString(b, `,"cache":"`, r.Cache)
+		b = appendString(b, `,"cache_reason":"`, r.CacheReason)
+	}
 	b = appendString(b, `,"closed_by":"`, r.ClosedBy)
 	b = bytesconv.AppendUint(append(b, `,"index":`...), r.Index)
 	b = appendString(b, `,"request_id":"`, r.RequestID)

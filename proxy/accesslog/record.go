@@ -31,6 +31,7 @@ type Record struct {
 	RequestID, Error                            string
 	TraceID                                     string // in hexadecimal; "" while tracing is disabled
 	GRPCStatus                                  string // the grpc-status of a gRPC call, in decimal; otherwise ""
+	Cache, CacheReason                          string // what the response cache has done, and why; "" without a rule for it
 	UserAgent, Referer                          string
 
 	Target                            string // the request target as received

@@ -35,6 +35,11 @@ func (n *formatter) formatText(r *Record, more []optionalField) {
 			notes.add("moved", "", "")
 		}
 	}
+	if r.CacheReason != "" {
+		notes.add("cache "+r.Cache+": ", r.CacheReason, "")
+	} else if r.Cache != "" {
+		notes.add("cache ", r.Cache, "")
+	}
 	if r.GRPCStatus != "" {
 		notes.b = append(append(notes.open(), "grpc-status "...), r.GRPCStatus...)
 	}

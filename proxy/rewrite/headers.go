@@ -126,14 +126,15 @@ func (all Headers) find(name string) *Header {
 func (all Headers) With(later Headers) Headers {
 	earlier := all
 	for _, h := range later {
-		if !earlier.covers(h.Name) {
+		if !earlier.Covers(h.Name) {
 			all = append(all, h)
 		}
 	}
 	return all
 }
 
-func (all Headers) covers(name string) bool {
+// Covers reports whether any of the changes is for the named header.
+func (all Headers) Covers(name string) bool {
 	for _, h := range all {
 		if h.Covers(name) {
 			return true

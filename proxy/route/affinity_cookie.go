@@ -175,6 +175,16 @@ func (d *Decision) AppendCookies(to []byte, f *Request, r Response) []byte {
 	return to
 }
 
+// IsOwnCookie reports whether the text NAME=VALUE is a cookie of quorate, which means nothing to the application.
+func (p *Policy) IsOwnCookie(pair string) bool {
+	name, value, _ := strings.Cut(pair, "=")
+	if name == p.Cookie || strings.Contains(value, "=") { // some servers would find another cookie in such a value
+		return false
+	}
+	isAffinity := p.OwnCookie != "" && (name == p.OwnCookie || name == p.alternateCookie)
+	return (isAffinity && strings.HasPrefix(value, ".")) || strings.HasPrefix(name, lastUsePrefix) || strings.HasPrefix(name, versionCookiePrefix)
+}
+
 // SetsCookies reports whether AppendCookies can append anything.
 func (d *Decision) SetsCookies() bool { return d.Policy.OwnCookie != "" || d.assignment.setsCookie }
 

@@ -50,6 +50,7 @@ func (t *Table) NoteStart(r fsm.JVMRoute, paths []fsm.Path) {
 	for _, x := range w.entries {
 		if len(paths) == 0 || slices.Contains(paths, x.id.path) {
 			x.context.files.lastVisitor.Store(0)
+			x.context.renewPeriod()
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (l *Lenders) getsNewSessions(p *hostGroup, c *candidate) bool {
 // again, but refuses connections while it restarts.
 func (c *candidate) startedAt() int64 {
 	at := max(c.context.files.started.Load(), c.node.Record().Since*int64(time.Millisecond))
-	if since := c.node.RespondsSince.Load(); since != nil && !since.IsZero() {
+	if since := c.node.respondsSince(); !since.IsZero() {
 		at = max(at, since.UnixNano())
 	}
 	return at

@@ -24,7 +24,7 @@ func (h *heldApp) coversURL(f *Request, own *declaredSite, g *pathGroup) bool {
 	if h.sparesSite(own) || (len(h.hosts) > 0 && !h.belongsTo(own)) {
 		return false
 	}
-	return isWithinContext(f.originalPath(), string(h.Path)) && own.isHeldBy(h, f.host, false)
+	return isWithinContext(f.OriginalPath(), string(h.Path)) && own.isHeldBy(h, f.host, false)
 }
 
 // belongsTo reports whether the name of h is in s, or in a site that shares its virtual host. s can be nil.

@@ -74,8 +74,8 @@ func (f *Request) Avoid(n *Node) {
 	f.tried = append(f.tried, n)
 }
 
-// originalPath returns the path as it was before any rule rewrote it.
-func (f *Request) originalPath() string {
+// OriginalPath returns the path as it was before any rule rewrote it.
+func (f *Request) OriginalPath() string {
 	if f.matched == nil {
 		return f.Path.Match
 	}

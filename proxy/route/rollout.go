@@ -26,12 +26,14 @@ type rollout struct {
 	values [fsm.NewVersion + 1]string // its value for each version
 }
 
+const versionCookiePrefix = "QUORATE_VERSION_"
+
 func compileRollout(x *fsm.Rollout) *rollout {
 	r := &rollout{Rollout: x, testers: ruletext.ParseNetworks(x.Plan.PreviewClients)}
 	r.testerCookie, r.testerValue, _ = strings.Cut(x.Plan.PreviewCookie, "=")
 	application := x.Balancer + string(x.Path)
 	// The cookie's path is "/", because rules can publish the application under any path.
-	r.cookie = "QUORATE_VERSION_" + strconv.FormatUint(xxhash.Sum64String(application)>>40, 36)
+	r.cookie = versionCookiePrefix + strconv.FormatUint(xxhash.Sum64String(application)>>40, 36)
 	id := strconv.FormatInt(x.ID, 36)
 	r.values[fsm.OldVersion], r.values[fsm.NewVersion] = "old-"+id, "new-"+id
 	return r

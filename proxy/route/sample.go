@@ -76,7 +76,7 @@ func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, acti
 	action = f.matched.ActionRule()
 	// The sample may not satisfy the patterns and conditions of r, and it may satisfy negated conditions
 	// of earlier rules that other clients do not.
-	canApply := r != nil && r.Action != "" && r.AcceptsRegistry(t.rules.Registry, host, f.originalPath())
+	canApply := r != nil && r.Action != "" && r.AcceptsRegistry(t.rules.Registry, host, f.OriginalPath())
 	if canApply {
 		isShadowed := action != nil && action.Number <= r.Number && !action.TestsRequest()
 		if !isShadowed {

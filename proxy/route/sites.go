@@ -127,7 +127,7 @@ func (t *Table) siteOf(f *Request) *declaredSite {
 	if t.sites == nil || f.isTCP {
 		return nil
 	}
-	return t.sites.find(f.host, f.originalPath())
+	return t.sites.find(f.host, f.OriginalPath())
 }
 
 // outerSite returns own, the site of a request, if the filter admits its contexts, and the given one is outside

@@ -109,6 +109,10 @@ func Explain(t *route.Table, index uint64, now time.Time, q api.WhyRequest, sett
 	if wait.Detail != "" {
 		why.Steps = append(why.Steps, api.Step{Step: "wait", Detail: wait.Detail})
 	}
+	rule, lines := in.ExplainCache(t, &x.Decision)
+	for _, line := range lines {
+		why.Steps = append(why.Steps, api.Step{Step: "cache", Why: rule, Detail: line})
+	}
 	if search := in.ExplainSearch(t, &x.Decision); search != "" {
 		why.Steps = append(why.Steps, api.Step{Step: "missing", Detail: search})
 	}

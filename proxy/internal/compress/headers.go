@@ -18,7 +18,8 @@ type Headers struct {
 
 func (h *Headers) value(f *http1.Field) string { return bytesconv.UnsafeString(f.Value.Of(h.Buffer)) }
 
-func (h *Headers) isNamed(f *http1.Field, name string) bool {
+// IsNamed reports whether a field of h has the given name, and is forwarded.
+func (h *Headers) IsNamed(f *http1.Field, name string) bool {
 	return f.Name.Len() == len(name) && !f.Listed && strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(h.Buffer)), name)
 }
 
@@ -26,7 +27,7 @@ func (h *Headers) isNamed(f *http1.Field, name string) bool {
 func (h *Headers) find(name string) *http1.Field {
 	fields := h.Fields
 	for i := range fields {
-		if f := &fields[i]; f.Name.Len() == len(name) && h.isNamed(f, name) { // the first test saves most calls
+		if f := &fields[i]; f.Name.Len() == len(name) && h.IsNamed(f, name) { // the first test saves most calls
 			return f
 		}
 	}
@@ -36,7 +37,7 @@ func (h *Headers) find(name string) *http1.Field {
 // lists reports whether a header with the given name lists token.
 func (h *Headers) lists(name, token string) bool {
 	for i := range h.Fields {
-		if f := &h.Fields[i]; h.isNamed(f, name) && ListContains(h.value(f), token) {
+		if f := &h.Fields[i]; h.IsNamed(f, name) && ListContains(h.value(f), token) {
 			return true
 		}
 	}
@@ -128,7 +129,7 @@ func (h *Headers) AddVary() {
 
 // SetCoding describes a compressed body. Ranges of it cannot be requested.
 func (h *Headers) SetCoding(c Coding) {
-	h.Fields = slices.DeleteFunc(h.Fields, func(f http1.Field) bool { return h.isNamed(&f, "Accept-Ranges") })
+	h.Fields = slices.DeleteFunc(h.Fields, func(f http1.Field) bool { return h.IsNamed(&f, "Accept-Ranges") })
 	h.add("Content-Encoding", c.String())
 	h.WeakenETag()
 }

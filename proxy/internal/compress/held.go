@@ -128,8 +128,11 @@ func (h *heldBody) dueAt() time.Time {
 	if h.began.IsZero() {
 		h.began = now
 	}
-	return now.Add(min(maxPause, maxHold-now.Sub(h.began)))
+	return HoldUntil(h.began, now)
 }
+
+// HoldUntil returns when a body that has been held back since began must be passed on, if its source pauses now.
+func HoldUntil(began, now time.Time) time.Time { return now.Add(min(maxPause, maxHold-now.Sub(began))) }
 
 // finish returns the form of the complete body for a client. It is valid until close.
 func (h *heldBody) finish(accepted *Accepted) (Coding, []byte) {
@@ -165,11 +168,7 @@ func (h *heldBody) finish(accepted *Accepted) (Coding, []byte) {
 
 func (h *heldBody) compress() *storedBody {
 	h.c.newBytes.ReserveN(time.Now(), len(h.content)) // the budget can go into debt, so that small bodies cannot starve a large body
-	b := &storedBody{identity: h.content}
-	if compressed := h.c.gzipWhole(h.content); len(compressed) < len(h.content) {
-		b.gzip = compressed
-	}
-	return b
+	return h.c.withGzip(h.content)
 }
 
 func (h *heldBody) storeIfRepeated(b *storedBody) {

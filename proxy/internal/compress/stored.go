@@ -28,6 +28,14 @@ type storedBody struct {
 	wantsBrotli atomic.Bool
 }
 
+func (c *Compressor) withGzip(content []byte) *storedBody {
+	b := &storedBody{identity: content}
+	if compressed := c.gzipWhole(content); len(compressed) < len(content) {
+		b.gzip = compressed
+	}
+	return b
+}
+
 // size includes the room for the Brotli form, which is kept only if it is smaller than the gzip form.
 func (b *storedBody) size() int { return cap(b.identity) + 2*cap(b.gzip) }
 
@@ -53,6 +61,9 @@ type pathBodies struct {
 func bodiesIn(item *memstore.Item) pathBodies {
 	if item == nil {
 		return pathBodies{}
+	}
+	if holder, isHolder := item.Value.(Holder); isHolder {
+		return pathBodies{list: []*storedBody{holder.SharedBody().body.Load()}}
 	}
 	return *item.Value.(*pathBodies)
 }

@@ -16,9 +16,10 @@ type Kind uint8
 
 // The kinds.
 const (
-	Bodies  Kind = iota + 1 // the recent bodies of a path, with their compressed forms
-	File                    // a small static file
-	Sibling                 // whether a precompressed sibling has the content of its file
+	Bodies   Kind = iota + 1 // the recent bodies of a path, with their compressed forms
+	File                     // a small static file
+	Sibling                  // whether a precompressed sibling has the content of its file
+	Response                 // a worker's response in the cache, or what is known about it
 )
 
 // A Key identifies an item. Its strings can point into a request buffer.
@@ -44,15 +45,35 @@ type Item struct {
 	Value any
 
 	store *Store
-	size  int64
+	key   Key
+	size  atomic.Int64
 	users atomic.Int32 // includes the Store until it evicts the item
 }
 
 // Release ends a use that Get has begun. It does nothing for nil.
 func (i *Item) Release() {
 	if i != nil && i.users.Add(-1) == 0 {
-		i.store.Free(i.size)
+		i.store.Free(i.size.Load())
 	}
+}
+
+// Key returns the key under which the item was stored.
+func (i *Item) Key() Key { return i.key }
+
+// Grow adds n bytes to the size of an item that the caller uses, and reports whether the limit has allowed that.
+func (i *Item) Grow(n int64) bool {
+	if !i.store.Reserve(n) {
+		return false
+	}
+	i.size.Add(n)
+	i.store.items.ComputeIfPresent(i.key, func(present *Item) (*Item, otter.ComputeOp) {
+		if present != i {
+			return present, otter.CancelOp
+		}
+		i.users.Add(1) // the item replaces itself to be weighed again, which releases it once
+		return i, otter.WriteOp
+	})
+	return true
 }
 
 // retain adds a user, unless the last user has released the item.
@@ -76,7 +97,7 @@ type Store struct {
 func New(limit int64) *Store {
 	return &Store{limit: limit, items: otter.Must(&otter.Options[Key, *Item]{
 		MaximumWeight: uint64(limit - limit/3), // a full store must leave room for the items that replace others
-		Weigher:       func(_ Key, i *Item) uint32 { return uint32(i.size) },
+		Weigher:       func(_ Key, i *Item) uint32 { return uint32(i.size.Load()) },
 		OnDeletion:    func(e otter.DeletionEvent[Key, *Item]) { e.Value.Release() },
 		Executor:      func(maintain func()) { maintain() }, // so that an eviction frees its memory at once
 	})}
@@ -92,13 +113,23 @@ func (s *Store) Get(key Key) *Item {
 
 // Put stores a value whose content has the given size, in place of any other value. If the limit does not allow that,
 // it does nothing.
-func (s *Store) Put(key Key, value any, size int) {
-	i := &Item{Value: value, store: s, size: int64(itemOverhead + len(key.Path) + size)}
-	if s.Reserve(i.size) {
-		i.users.Store(1)
-		s.items.Set(key.Clone(), i)
+func (s *Store) Put(key Key, value any, size int) { s.PutAndGet(key, value, size).Release() }
+
+// PutAndGet is like Put, but returns the item, which the caller must release, or nil.
+func (s *Store) PutAndGet(key Key, value any, size int) *Item {
+	total := int64(itemOverhead + len(key.Path) + size)
+	if !s.Reserve(total) {
+		return nil
 	}
+	i := &Item{Value: value, store: s, key: key.Clone()}
+	i.size.Store(total)
+	i.users.Store(2)
+	s.items.Set(i.key, i)
+	return i
 }
+
+// Delete removes an item, if there is one.
+func (s *Store) Delete(key Key) { s.items.Invalidate(key) }
 
 // Reserve counts n bytes against the limit until Free, and reports whether they fit. It evicts nothing.
 func (s *Store) Reserve(n int64) bool {

@@ -94,3 +94,20 @@ func TestNoMemoryIsLostUnderConcurrentUse(t *testing.T) {
 		t.Errorf("an empty store uses %d bytes", s.Used())
 	}
 }
+
+func TestGrownItemsAreEvictedByTheirNewSize(t *testing.T) {
+	s := New(testLimit)
+	for n := range 100 {
+		item := s.PutAndGet(keyOf(n), "value", 0)
+		if item == nil || !item.Grow(100_000) {
+			t.Fatalf("item %d does not fit beside %d bytes", n, s.Used())
+		}
+		item.Release()
+	}
+	for n := range 100 {
+		s.Delete(keyOf(n))
+	}
+	if s.Used() != 0 {
+		t.Errorf("%d bytes remain", s.Used())
+	}
+}

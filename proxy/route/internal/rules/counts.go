@@ -15,17 +15,22 @@ func (m *Matched) Count() {
 	}
 }
 
-// inheritCounts gives each rule a counter. An unchanged rule keeps its own, even if rules were inserted or
+// lastID is the last Rule.id that was assigned.
+var lastID atomic.Uint64
+
+// inheritCounts gives each rule a counter and an ID. An unchanged rule keeps its own, even if rules were inserted or
 // removed in one place.
 func inheritCounts(rules, old []Rule) {
 	taken := make([]bool, len(old))
 	for i := range rules {
 		r := &rules[i]
 		r.requests = new(atomic.Uint64)
+		r.id = lastID.Add(1)
 		for _, at := range [...]int{i, i + len(old) - len(rules)} {
 			isAvailable := at >= 0 && at < len(old) && !taken[at]
 			if isAvailable && reflect.DeepEqual(&old[at].Rule, &r.Rule) {
 				r.requests = old[at].requests
+				r.id = old[at].id
 				taken[at] = true
 				break
 			}
