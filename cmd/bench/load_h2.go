@@ -106,7 +106,7 @@ func h2Sequence(j *Job, slot int) func() *h2Request {
 			return &h2Request{fields: h2Fields(j, slot, path), status: "200", want: content}
 		}
 	}
-	cycle := []h2Request{{fields: h2Fields(j, slot, j.Path), status: "200", want: wantBody(j.Path)}}
+	cycle := []h2Request{{fields: h2Fields(j, slot, j.Path), status: "200", want: wantBody(j.Path), needsCoding: j.Gzip}}
 	if j.Path == pathBrowser {
 		cycle = browserRequests(j, slot)
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -88,6 +89,9 @@ const (
 
 // wantBody returns the body with which the origin responds to path.
 func wantBody(path string) []byte {
+	if strings.HasPrefix(path, pathCached) {
+		return cachedPage(path)
+	}
 	switch path {
 	case pathKB, pathShopKB, pathSlow:
 		return pattern(bodyKB)

@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -149,6 +150,7 @@ type workerServer struct {
 	streams         *streamSet
 	delay           delayRange
 	opened          *atomic.Int64 // see pathOpened
+	cacheMisses     atomic.Int64
 }
 
 func newWorkerServer(name string, packet int, streams *streamSet) *workerServer {
@@ -164,8 +166,9 @@ func newWorkerServer(name string, packet int, streams *streamSet) *workerServer 
 	return s
 }
 
-// addContent adds the responses for distinctPages and visitResources, which are too large for every worker of a table.
+// addContent adds the responses for distinctPages, visitResources and pathCached, which are too large for every worker of a table.
 func (s *workerServer) addContent() {
+	s.addCachedPages()
 	for i, page := range distinctPages() {
 		s.resources[pageTarget(i)] = s.buildResponse("text/html;charset=UTF-8", page)
 	}
@@ -299,6 +302,9 @@ func (s *workerServer) responseToGet(target string, head []byte) []byte {
 		return s.buildResponse("text/plain", []byte(strconv.Itoa(s.streams.count())))
 	case pathNotify:
 		s.streams.notify()
+	}
+	if strings.HasPrefix(target, pathCached) {
+		s.noteCacheMiss()
 	}
 	if response, ok := s.resources[target]; ok {
 		s.delay.wait()

@@ -56,6 +56,8 @@ type setup struct {
 
 	CompressedVisit bool // the peers compress a visit's text at their default level; quorate has its defaults
 	PlainVisit      bool // no proxy compresses
+	Cache           bool // cache the workers' responses
+	CompressedCache bool // also compress them
 }
 
 // group is a set of workers that serve the same contexts. Only the first group receives traffic.

@@ -130,7 +130,11 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 			}
 			out.Cells[i].LogLine = r.logLine
 		}
-		if err := errors.Join(checkCompression(out.Cells), checkLogSizes(out.Cells)); err != nil {
+		err := checkLogSizes(out.Cells)
+		if !sc.job.isCached() { // there the peers use their fastest level, which only counts against quorate
+			err = errors.Join(err, checkCompression(out.Cells))
+		}
+		if err != nil {
 			out.Err = err.Error()
 		}
 	}()
@@ -187,6 +191,7 @@ func (b *bench) setupFor(s series, sc *scenario, workers []worker) setup {
 		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
 		Static: sc.job.isStatic(), Gzip: sc.job.Path == pathPage, Siblings: sc.job.Path == pathScript,
 		CompressedVisit: sc.job.Path == pathVisit && sc.job.Gzip, PlainVisit: sc.name == plainVisitScenario,
+		Cache: sc.job.isCached(), CompressedCache: sc.job.isCached() && sc.job.Gzip,
 		Limited: sc.name == limitedScenario, Zoned: sc.name == zonedScenario,
 		ManySites: sc.name == sitesScenario, TCP: sc.tcp,
 		FixedRate: sc.job.Rate > 0, GRPC: sc.job.Path == pathCall,

@@ -96,7 +96,7 @@ func goalSeries(name string) string {
 
 // includesPeer reports whether a proxy is measured in the scenario.
 func (s *scenario) includesPeer(p *peer) bool {
-	content := s.job.Gzip || s.job.isStatic()
+	content := s.job.Gzip || s.job.isStatic() || s.job.isCached()
 	switch {
 	case s.trio:
 		return p.name == "quorate" || p.name == against
@@ -114,6 +114,8 @@ func (s *scenario) includesPeer(p *peer) bool {
 		return !p.slow || p.name == "caddy"
 	case s.job.Path == pathVisit:
 		return !p.slow || p.name == "caddy"
+	case s.job.isCached():
+		return !p.slow
 	case content:
 		return strings.HasPrefix(p.name, "nginx")
 	}
@@ -139,7 +141,7 @@ func allScenarios() []*scenario {
 		// A round covers one pause of each worker.
 		return &scenario{name: name, title: title, uneven: workers, allCPUs: true, rounds: longRounds, warm: 4000 * ms, measure: 8000 * ms}
 	}
-	return []*scenario{
+	list := []*scenario{
 		{name: "everyday", title: "Everyday: browser, 2,000 requests/s, workers that take 50 to 300 ms", allCPUs: true,
 			delay: delayRange{50 * ms, 300 * ms}, warm: 1000 * ms, measure: 1000 * ms,
 			job: with(browser, func(j *Job) { j.Clients, j.Streams, j.Rate = 500, 8, 2000 })},
@@ -202,6 +204,7 @@ func allScenarios() []*scenario {
 		{name: "idle-h2", title: "Idle HTTP/2 connection", job: idle("h2", pathKB)},
 		{name: "idle-trio", title: "Idle cluster of three replicas", trio: true, allCPUs: true, rounds: longRounds, measure: idleWindow},
 	}
+	return append(list, cacheScenarios()...)
 }
 
 // metric is a value that is computed from a Result. Except for throughput, lower is better.

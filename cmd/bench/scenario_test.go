@@ -219,3 +219,17 @@ func TestScenariosReportTheirOwnMetrics(t *testing.T) {
 		}
 	}
 }
+
+func TestCacheScenariosCompareTheProxiesThatCache(t *testing.T) {
+	list := cacheScenarios()
+	names := map[string]bool{}
+	for _, sc := range list {
+		names[sc.name] = true
+		if len(wantBody(sc.job.Path)) < 1<<10 || !sc.includesPeer(&peer{name: "haproxy"}) || sc.includesPeer(&peer{name: "caddy", slow: true}) {
+			t.Errorf("%s has no page, or the wrong peers", sc.name)
+		}
+	}
+	if len(names) != 12 || !names["h2-cache-300k-gzip"] {
+		t.Errorf("the scenarios are %v", names)
+	}
+}

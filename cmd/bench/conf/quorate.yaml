@@ -23,6 +23,8 @@ shared:
 {{- else if .Gzip}}
   compression: {gzip_level: 5}
 shared: {rules: [{compress: true}]}
+{{- else if .Cache}}
+shared: {rules: [{cache: true, compress: {{.CompressedCache}} }]}
 {{- else if .PlainVisit}}
 shared: {rules: [{compress: false}]}
 {{- else if .Limited}}
