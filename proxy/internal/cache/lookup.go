@@ -67,12 +67,18 @@ func (v *Visit) LookUp(r *Request, t *route.Table, d *route.Decision, now time.T
 
 	// Most responses to users who are signed in are personal, so only evidence makes such a request wait or lose its conditions.
 	mayBeShared := class != identified || r.IsAsset || e != nil
-	if !mayBeShared || (!refused.IsZero() && now.Sub(refused) < refusalTime) {
+	wasLeading, mustWait := v.leads, false
+	if mayBeShared && (refused.IsZero() || now.Sub(refused) >= refusalTime) {
+		mustWait = v.board(v.storeKey(v.slot), now)
+	} else {
 		v.leaveFlight(false)
-	} else if v.board(v.storeKey(v.slot), now) {
-		if v.hasTimedOut && isCurrent && e.maySubstitute(t, r.staleFor(), now) {
-			return v.respond(Stale, updating)
-		}
+	}
+	switch {
+	case v.leads && !wasLeading: // the previous leader can have stored its response since find
+		return v.LookUp(r, t, d, now)
+	case mustWait && v.hasTimedOut && isCurrent && e.maySubstitute(t, r.staleFor(), now):
+		return v.respond(Stale, updating)
+	case mustWait:
 		v.releaseEntry()
 		v.note(Miss, incomplete)
 		return Wait
