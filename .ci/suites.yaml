@@ -145,6 +145,9 @@ changes:
       - internal/tracing
       - internal/workertoken
     suites: [check-interop]
+  - subject: The response cache
+    paths: [proxy/internal/cache]
+    suites: [check-interop]
   - subject: HTTP/2, the access log or rate limits
     paths: [proxy/*.go, proxy/http2, proxy/accesslog, proxy/internal/ratelimit, proxy/internal/windowbudget, internal/logformat]
     suites: [check-protocols]

@@ -1,8 +1,8 @@
 //go:build check || soak
 
 // Package interop tests quorate with real Tomcat and WildFly servers, and compares migrated
-// configurations with httpd and mod_jk, and the examples of docs/nginx.md with nginx. Run it with
-// `make check-interop`.
+// configurations with httpd and mod_jk, and the examples of docs/nginx.md with nginx. It also runs
+// npm's http-cache-tests. Run it with `make check-interop`.
 package interop
 
 import (
