@@ -117,7 +117,7 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 // reportStart calls Config.Started for a message with the given result. The worker has started even if there is no quorum.
 func (s *Server) reportStart(c fsm.Command, err error) {
 	if s.cfg.Started != nil && (c.Op == fsm.OpConfig || c.Op == fsm.OpEnable) && !isRejection(err) {
-		s.cfg.Started(c.Route, c.Contexts)
+		s.cfg.Started(c)
 	}
 }
 

@@ -50,7 +50,7 @@ func (r *testServer) count() int {
 func TestStartIsReportedEvenIfItChangesNothing(t *testing.T) {
 	starts := make(chan string, 10)
 	r := newTestServer(t, func(_ *testServer, c *Config) {
-		c.Started = func(route fsm.JVMRoute, paths []fsm.Path) { starts <- fmt.Sprint(route, paths) }
+		c.Started = func(c fsm.Command) { starts <- fmt.Sprint(c.Route, c.Contexts) }
 	})
 	r.register(t, "w1", 8080)
 	r.roundTrip(t, "ENABLE-APP", "/", "JVMRoute=w1&Alias=default-host%2Clocalhost&Context=%2Fshop")

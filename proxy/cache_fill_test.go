@@ -202,6 +202,20 @@ func TestUsersWhoAreSignedInDoNotWaitForEachOther(t *testing.T) {
 	r.awaitCacheWaiters(0)
 }
 
+func TestLongPollsWaitForEachOtherOnlyOnce(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	handler, _ := afterSignal(t, serveEditions("Cache-Control: no-store"))
+	r, w := startCache(t, handler)
+	r.sendGets(5, "/poll")
+	w.awaitRequests(5)
+	if e := r.explainCache("/poll"); !strings.Contains(strings.Join(e.Lines, " "), "long poll") {
+		t.Errorf("the cache says %q", e.Lines)
+	}
+	r.sendGets(5, "/poll")
+	w.awaitRequests(10)
+}
+
 func TestWaitersGetOnlyTheirOwnVariant(t *testing.T) {
 	handler, signal := afterSignal(t, func(c net.Conn, q *receivedRequest) bool {
 		return respondWith(reply(200, q.header("X-Theme"), public, "Vary: X-Theme"))(c, q)

@@ -125,7 +125,7 @@ func (m *cacheModel) change() {
 			return strings.HasPrefix(strings.ReplaceAll(made.request.target, "%61", "a"), prefix)
 		})
 	case 2:
-		m.Started(fsm.JVMRoute(worker), nil)
+		m.announce(fsm.JVMRoute(worker))
 		m.end(isOfWorker)
 	case 3:
 		m.tell(fsm.OpStop, fsm.JVMRoute(worker), "/")

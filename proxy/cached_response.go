@@ -17,7 +17,7 @@ func (x *exchange) sendCached(bindsClient bool) {
 	x.acquireBuffers()
 	now := x.timing.now()
 	entry, item := x.caching.Response()
-	head := x.parseCachedHead(entry, now)
+	head := x.parseCachedHead(now)
 	if result, _ := x.caching.Result(); result == cache.Revalidated {
 		x.dropReplacedCookies(head)
 	}
@@ -56,9 +56,9 @@ func (x *exchange) sendCached(bindsClient bool) {
 	x.response.complete(nil)
 }
 
-// parseCachedHead puts the headers of an entry into x.upstreamBuf and x.resp, and returns that part of the buffer.
-func (x *exchange) parseCachedHead(entry *cache.Entry, now time.Time) []byte {
-	head := entry.AppendHead(x.upstreamBuf[:0], now)
+// parseCachedHead puts the headers of the cache's response into x.upstreamBuf and x.resp, and returns that part of the buffer.
+func (x *exchange) parseCachedHead(now time.Time) []byte {
+	head := x.caching.AppendHead(x.upstreamBuf[:0], now)
 	if len(head) > len(x.upstreamBuf) { // only a 304 can have added that much
 		x.upstreamBuf = head
 	}

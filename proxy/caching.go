@@ -129,14 +129,14 @@ func (s *dispatch) respondFromCache(d *route.Decision) bool {
 // refuse ends a request that no worker has answered, with r or with a stale response.
 func (s *dispatch) refuse(r *local.Response) {
 	x := s.x
-	if x.caching != nil && r.Status != 0 {
+	if x.caching != nil {
+		x.caching.Abandon()
 		isUnavailable := x.outcomeOfLocal(r).FailsUser() || x.attempt.decision.Why == route.NoContext
-		if isUnavailable && s.findSubstitute() {
+		if r.Status != 0 && isUnavailable && s.findSubstitute() {
 			s.substitute(r)
 			return
 		}
 	}
-	x.caching.abandon()
 	x.response.writeLocal(r)
 }
 
@@ -159,13 +159,6 @@ func (s *dispatch) substitute(r *local.Response) {
 	x.result.outcome = x.outcomeOfLocal(r)
 	x.recordCause(r.Cause, r.Status)
 	x.sendCached(false)
-}
-
-// abandon is Visit.Abandon for a request that may not use the cache.
-func (c *caching) abandon() {
-	if c != nil {
-		c.Abandon()
-	}
 }
 
 // noteSearch makes a lender get the client's request, and releases the requests that wait for this one.
@@ -221,18 +214,3 @@ func (x *exchange) sendCachedAfterAttempt() {
 func (x *exchange) hasClientLeft() bool { return x.downstream.disconnected() && !x.outlivesClient() }
 
 func (x *exchange) outlivesClient() bool { return x.caching != nil && x.caching.OutlivesClient() }
-
-// ExplainCache describes what the cache does with the inspected request. It returns nil if no rule enables the cache.
-func (in *Inspection) ExplainCache(t *route.Table, d *route.Decision) (rule string, lines []string) {
-	x := in.x
-	hasApplication := d.Node != nil || d.Why == route.NoWorker || d.Why == route.Unavailable
-	if x == nil || x.matched.Cache() == nil || !hasApplication {
-		return "", nil
-	}
-	var running *cache.Cache
-	if p := x.p.cfg.running; p != nil {
-		running = p.cache
-	}
-	r := x.cacheRequest()
-	return x.matched.CacheRule(), cache.Explain(running, &r, t, d)
-}

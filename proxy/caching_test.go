@@ -68,6 +68,11 @@ func (r *rig) purge(host, prefix string) {
 	r.apply(fsm.PurgeCommand(fsm.Purge{Host: host, Prefix: prefix}))
 }
 
+// announce is a CONFIG, or with paths an ENABLE-APP, that changes nothing.
+func (r *rig) announce(worker fsm.JVMRoute, paths ...fsm.Path) {
+	r.Started(fsm.Command{Route: worker, Aliases: []string{"localhost"}, Contexts: paths})
+}
+
 func (r *rig) awaitIdle() {
 	r.t.Helper()
 	testenv.Eventually(r.t, "nothing is in flight", func() bool { return r.stats.inFlight() == 0 })
@@ -329,12 +334,12 @@ func TestEntryEndsWithTheRunOfItsWorker(t *testing.T) {
 	}{
 		"new load":            {func(r *rig) { r.setLoad("a", 50) }, false},
 		"another application": {func(r *rig) { r.tell(fsm.OpEnable, "a", "/other") }, false},
-		"another start":       {func(r *rig) { r.Started("b", nil) }, false},
+		"another start":       {func(r *rig) { r.announce("b") }, false},
 		"drained":             {order(fsm.OpDrain), true},
 		"held":                {order(fsm.OpHold), true},
 		"removed":             {func(r *rig) { r.tell(fsm.OpRemove, "a", "/") }, true},
 		"standby":             {func(r *rig) { r.setLoad("a", 0) }, true},
-		"announced again":     {func(r *rig) { r.Started("a", []fsm.Path{"/"}) }, true},
+		"announced again":     {func(r *rig) { r.announce("a", "/") }, true},
 		"returned":            {func(r *rig) { r.Table().Node("a").RespondsSince.Store(new(time.Now())) }, true},
 		"drained and released": {func(r *rig) {
 			order(fsm.OpDrain)(r)
@@ -371,12 +376,39 @@ func TestSessionOnADrainedWorkerBypassesTheCache(t *testing.T) {
 	}
 }
 
+func TestSessionsBypassTheCacheWhileTheirWorkerHasParallelVersions(t *testing.T) {
+	r, w := startCache(t, serveEditions(public), func(rule *fsm.Rule) { rule.Cache.IgnoreCookies = []string{"*"} })
+	wantForSession := func(want string) {
+		t.Helper()
+		r.get("/", sessionOfA)
+		r.get("/", sessionOfA)
+		r.wantCacheResult(want)
+	}
+	r.announce("a", "/") // the message that has enabled it
+	r.announce("a")      // a reconnection
+	r.announce("a", "/")
+	wantForSession("hit")
+
+	r.announce("a", "/")
+	wantForSession("bypass no_new_sessions")
+	if got := w.requests(); got[len(got)-1].header("Cookie") == "" {
+		t.Error("Tomcat cannot select the session's version")
+	}
+	r.get("/")
+	r.get("/")
+	r.wantCacheResult("hit")
+
+	r.tell(fsm.OpStop, "a", "/") // the old version is undeployed
+	r.tell(fsm.OpEnable, "a", "/")
+	wantForSession("hit")
+}
+
 func TestStaleResponseDoesNotHideTheOutage(t *testing.T) {
 	for name, c := range map[string]struct {
 		fail func(*rig, *worker)
 		want outcome.Kind
 	}{
-		"errors":     {func(r *rig, _ *worker) { r.Started("a", nil) }, outcome.WorkerError},
+		"errors":     {func(r *rig, _ *worker) { r.announce("a") }, outcome.WorkerError},
 		"undeployed": {func(r *rig, _ *worker) { r.tell(fsm.OpRemove, "a", "/") }, outcome.Vanished},
 		"stopped":    {func(r *rig, _ *worker) { r.tell(fsm.OpStop, "a", "/") }, outcome.NoWorker},
 	} {
@@ -402,7 +434,7 @@ func TestStaleResponseReplacesAFailedAttempt(t *testing.T) {
 	r.register("a", w)
 	r.setRules(cacheRule())
 	r.get("/", "Cookie: _ga=1")
-	r.Started("a", nil)
+	r.announce("a")
 	w.kill()
 	for range 2 {
 		r.get("/", "Cookie: _ga=2").want(t, 200, "edition 1.")
@@ -424,7 +456,7 @@ func TestNothingStaleIsServedIfThatIsForbidden(t *testing.T) {
 
 	r, _ = startCache(t, serveInTurn(reply(200, "page", public), reply(500, "error")), func(rule *fsm.Rule) { rule.Cache.StaleFor = 0 })
 	r.get("/")
-	r.Started("a", nil)
+	r.announce("a")
 	r.get("/").want(t, 500, "error")
 
 	for _, directives := range []string{"max-age=1, must-revalidate", "s-maxage=1"} {
@@ -448,7 +480,7 @@ func TestOldAssetReplacesOnlyThe404OfALaterVersion(t *testing.T) {
 	} {
 		r, _ := startCache(t, serveInTurn(reply(200, "old", c.headers), reply(c.refusal, "refused"), reply(404, "missing")))
 		r.get(c.path)
-		r.Started("a", nil)
+		r.announce("a")
 		r.get(c.path)
 		r.get(c.path).want(t, c.status, "")
 		r.purge("localhost", c.path)
@@ -580,12 +612,31 @@ func TestExplainCacheNamesTheObstacle(t *testing.T) {
 		{"/new", "Accept: */*", "remembers no response"},
 		{"/home", "Range: bytes=0-", "bypassed: the request has the header Range"},
 	} {
-		in := r.Settings().Inspect(r.Table(), route.Request{Method: "GET"}, "localhost", c.target, []string{c.header})
-		f := in.Headers.(inspectedRequest).Facts()
-		d := route.Explain(r.Table(), &f).Decision
-		rule, lines := in.ExplainCache(r.Table(), &d)
-		if got := strings.Join(lines, "\n"); rule != "shared.rules[0]" || !strings.Contains(got, c.want) || strings.Contains(got, "secret") {
-			t.Errorf("%s: %s says\n%s\nwant %q", c.target, rule, got, c.want)
+		e := r.explainCache(c.target, c.header)
+		if got := strings.Join(e.Lines, "\n"); e.Rule != "shared.rules[0]" || !strings.Contains(got, c.want) || strings.Contains(got, "secret") {
+			t.Errorf("%s: %s says\n%s\nwant %q", c.target, e.Rule, got, c.want)
+		}
+	}
+}
+
+func (r *rig) explainCache(target string, headers ...string) CacheExplanation {
+	in := r.Settings().Inspect(r.Table(), route.Request{Method: "GET"}, "localhost", target, headers)
+	f := in.Headers.(inspectedRequest).Facts()
+	d := route.Explain(r.Table(), &f).Decision
+	return in.ExplainCache(r.Table(), &d)
+}
+
+func TestExplainCacheKnowsWhenAStaleResponseCoversAnOutage(t *testing.T) {
+	for _, op := range []fsm.Op{fsm.OpStop, fsm.OpRemove} {
+		r, _ := startCache(t, serveEditions(public))
+		r.get("/")
+		r.awaitIdle()
+		r.tell(op, "a", "/")
+		if e := r.explainCache("/"); !e.HasResponse || !strings.Contains(e.Lines[0], "still replaces a failure") {
+			t.Errorf("after %s: got %+v", op, e)
+		}
+		if r.explainCache("/", sessionOfA).HasResponse || r.explainCache("/other").HasResponse {
+			t.Errorf("after %s, a response is promised that the cache lacks", op)
 		}
 	}
 }

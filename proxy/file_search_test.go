@@ -158,7 +158,7 @@ func TestDrainedWorkerLendsNoFileThatHasChangedSinceItsLastVisitor(t *testing.T)
 	r.get("/other-time-zone.js?2h", sessionOfA).want(t, 200, "script")
 	r.get("/new.js?30s", sessionOfA).want(t, 404, "missing")
 
-	r.Started("b", []fsm.Path{"/"})
+	r.announce("b", "/")
 	r.get("/built-earlier.js?-1h", sessionOfA).want(t, 404, "missing")
 }
 

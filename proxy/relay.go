@@ -67,7 +67,9 @@ func (w *roundTrip) relayResponse() (complete bool) {
 // client receives a truncated body, so the operator needs to find the application.
 func (w *roundTrip) logExcessBody() {
 	x := w.x
-	x.caching.abandon()
+	if x.caching != nil {
+		x.caching.RefuseIfFilling()
+	}
 	if onceAMinute(&w.u.excessBodyLogged) {
 		x.p.log.Warn("response exceeded its Content-Length and was truncated", "worker", x.result.worker, "context", x.result.context, "request", x.req.id)
 	}

@@ -1,11 +1,8 @@
 package route
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/quorate/quorate/fsm"
 )
 
 // A fileHistory holds what this replica has seen of one run of an application on a worker, as far as the lending of
@@ -37,21 +34,6 @@ func (h *fileHistory) beginRun(isKnownWorker bool) {
 	h.supplier.Store(0)
 	for kind := range h.excuses {
 		h.excuses[kind].Store(0)
-	}
-}
-
-// NoteStart records that the applications of a worker at the given paths, or all if there are none, can have another
-// version although the table has not changed. That is so after a parallel deployment, or a restart within seconds.
-func (t *Table) NoteStart(r fsm.JVMRoute, paths []fsm.Path) {
-	w, found := t.nodes.get(string(r))
-	if !found {
-		return
-	}
-	for _, x := range w.entries {
-		if len(paths) == 0 || slices.Contains(paths, x.id.path) {
-			x.context.files.lastVisitor.Store(0)
-			x.context.renewPeriod()
-		}
 	}
 }
 

@@ -100,13 +100,13 @@ func TestOnlyHealthyWorkersWithAPublicVersionLend(t *testing.T) {
 		}, ""},
 		"drained and deployed in parallel": {func(t *testing.T, w *fixture) {
 			drainAfterVisits(t, w)
-			w.table.NoteStart("w2", []fsm.Path{"/shop"})
+			w.table.NoteStart(appCommand(fsm.OpEnable, "w2", "localhost", "/shop"))
 		}, ""},
 		"drained, while another application starts": {func(t *testing.T, w *fixture) {
 			drainAfterVisits(t, w)
-			w.table.NoteStart("w2", []fsm.Path{"/blog"})
+			w.table.NoteStart(appCommand(fsm.OpEnable, "w2", "localhost", "/blog"))
 		}, "w2"},
-		"enabled and deployed in parallel": {func(_ *testing.T, w *fixture) { w.table.NoteStart("w2", nil) }, "w2"},
+		"enabled and deployed in parallel": {func(_ *testing.T, w *fixture) { w.table.NoteStart(fsm.Command{Route: "w2"}) }, "w2"},
 		"held": {func(t *testing.T, w *fixture) {
 			w.visitShop()
 			order(t, w, fsm.OpHold)

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -20,20 +21,68 @@ type Run struct {
 // A period is the time between two changes of a context.
 type period struct {
 	ended atomic.Int64 // in Unix ns, or 0
+	// Until this time, an ENABLE-APP belongs to the start that has begun the period. It is zero after that message.
+	expectsStartUntil time.Time
 }
 
-// beginPeriod ends the context's period, and begins another one if the context is enabled.
-func (c *Context) beginPeriod(isEnabled bool) {
+// maxStartDelay is how long after the first replica a worker can tell another one of a start. It exceeds the default
+// interval of STATUS.
+const maxStartDelay = 15 * time.Second
+
+// beginPeriod ends the context's period, and begins another one if the new status is enabled.
+func (c *Context) beginPeriod(s contextStatus) {
 	var next *period
-	if isEnabled {
-		next = new(period)
+	switch s {
+	case enabled:
+		next = &period{expectsStartUntil: time.Now().Add(maxStartDelay)}
+	case stopped:
+		c.hasSeveralVersions.Store(false)
 	}
 	c.period.Swap(next).end()
 }
 
-// renewPeriod is beginPeriod for a context whose status stays the same. Unlike that, it can run beside a change of the table.
-func (c *Context) renewPeriod() {
-	if old := c.period.Load(); old != nil && c.period.CompareAndSwap(old, new(period)) {
+// NoteStart records a CONFIG or an ENABLE-APP. The worker can then have another version although the table has not
+// changed, as after a parallel deployment or a restart within seconds.
+func (t *Table) NoteStart(c fsm.Command) {
+	w, found := t.nodes.get(string(c.Route))
+	if !found {
+		return
+	}
+	vhost, isKnown := vhostWithAny(w.node.Record(), c.Aliases)
+	for _, x := range w.entries {
+		switch {
+		case len(c.Contexts) == 0:
+			x.context.noteStart(false)
+		case slices.Contains(c.Contexts, x.id.path) && (!isKnown || x.id.vhost == vhost):
+			x.context.noteStart(true)
+		}
+	}
+}
+
+// vhostWithAny returns the ID of the first virtual host that has one of the aliases.
+func vhostWithAny(n *fsm.Node, aliases []string) (id int, found bool) {
+	for _, v := range n.VHosts {
+		if slices.ContainsFunc(aliases, func(alias string) bool { return slices.Contains(v.Aliases, alias) }) {
+			return v.ID, true
+		}
+	}
+	return 0, false
+}
+
+// noteStart renews the period of an enabled context. It can run beside a change of the table. If the message has named
+// the context although that was running already, Tomcat has deployed a parallel version.
+func (c *Context) noteStart(isNamed bool) {
+	c.files.lastVisitor.Store(0)
+	old, next, now := c.period.Load(), new(period), time.Now()
+	if old == nil {
+		return
+	}
+	if !isNamed {
+		next.expectsStartUntil = now.Add(maxStartDelay)
+	} else if now.After(old.expectsStartUntil) {
+		c.hasSeveralVersions.Store(true)
+	}
+	if c.period.CompareAndSwap(old, next) {
 		old.end()
 	}
 }
@@ -44,8 +93,12 @@ func (p *period) end() {
 	}
 }
 
-// HasPublicWorker reports whether d.Node gets new sessions, as far as that does not depend on a rollout's step.
-func (d *Decision) HasPublicWorker() bool { return !d.disabled && isPublic(d.Node, d.Context) }
+// HasPublicWorker reports whether the request reaches a version that gets new sessions, as far as that does not depend
+// on a rollout's step. Among parallel versions, Tomcat selects the version by the session.
+func (d *Decision) HasPublicWorker() bool {
+	mayReachOldVersion := d.Sticky && d.Context.hasSeveralVersions.Load()
+	return !d.disabled && !mayReachOldVersion && isPublic(d.Node, d.Context)
+}
 
 func isPublic(n *Node, c *Context) bool {
 	neighbor := c.neighbor.Load()

@@ -106,12 +106,19 @@ func Explain(t *route.Table, index uint64, now time.Time, q api.WhyRequest, sett
 	}
 	addDecision(&why, &x, now, correct)
 	answer := x.Outcome
+	cached := in.ExplainCache(t, &x.Decision)
+	switch {
+	case cached.HasResponse && x.Decision.Node == nil:
+		answer = "a stale response from the cache, instead of " + answer
+		wait = proxy.WaitExplanation{}
+	case cached.HasResponse:
+		answer = "a response from the cache, or else " + answer
+	}
 	if wait.Detail != "" {
 		why.Steps = append(why.Steps, api.Step{Step: "wait", Detail: wait.Detail})
 	}
-	rule, lines := in.ExplainCache(t, &x.Decision)
-	for _, line := range lines {
-		why.Steps = append(why.Steps, api.Step{Step: "cache", Why: rule, Detail: line})
+	for _, line := range cached.Lines {
+		why.Steps = append(why.Steps, api.Step{Step: "cache", Why: cached.Rule, Detail: line})
 	}
 	if search := in.ExplainSearch(t, &x.Decision); search != "" {
 		why.Steps = append(why.Steps, api.Step{Step: "missing", Detail: search})

@@ -206,7 +206,8 @@ func (s *Service) ExplainRouting(report *api.RequestReport) {
 	for _, step := range why.Steps {
 		// The simulated choice among equal workers depends on counters that are not in the state.
 		isOtherChoice := step.Step == "choose" && why.Worker != firstWorker(r)
-		if step.Step != "at" && step.Step != "answer" && !isOtherChoice {
+		// The record lacks the headers on which the cache depends, but has the cache's result.
+		if step.Step != "at" && step.Step != "answer" && step.Step != "cache" && !isOtherChoice {
 			report.Routing = append(report.Routing, step)
 		}
 	}

@@ -30,34 +30,51 @@ func (c *Cache) remember(r *recent) {
 }
 
 // Explain describes what the cache does with a request that has the decision d, and what it has last done for the URL.
-// c can be nil if there is no running cache.
-func Explain(c *Cache, r *Request, t *route.Table, d *route.Decision) (lines []string) {
+// It also reports whether that last response can be sent for such a request. c is nil if there is no running cache.
+func Explain(c *Cache, r *Request, t *route.Table, d *route.Decision) (lines []string, hasResponse bool) {
 	var v Visit
-	if objection := v.examine(r); objection.reason != NoReason {
-		return []string{"bypassed: " + objection.String()}
+	objection := v.examine(r)
+	if objection.reason == NoReason && d.Node != nil && !d.HasPublicWorker() {
+		objection.reason = noNewSessions
 	}
-	switch {
-	case d.Node == nil:
-		lines = []string{"a stored response can replace this one for " + textfmt.Duration(r.staleFor()) + " (stale_for)"}
-	case !d.HasPublicWorker():
-		return []string{"bypassed: " + verdict{reason: noNewSessions}.String()}
-	default:
+	if objection.reason != NoReason {
+		return []string{"bypassed: " + objection.String()}, false
+	}
+	if d.Node != nil {
 		lines = []string{v.describeClass(r, d.Policy)}
 	}
 	if c == nil {
-		return lines
+		return lines, false
 	}
-	url := c.hashURL(r.Facts.Host(), r.Target)
+	url, isKnown := c.hashURL(r.Facts.Host(), r.Target), false
 	for class := range numClasses {
 		id := url + uint64(class)
-		if last := c.recent[id%uint64(len(c.recent))].Load(); last != nil && last.id == id {
-			lines = append(lines, "the last response for a request "+classNames[class]+" "+c.describe(last.key, t))
+		last := c.recent[id%uint64(len(c.recent))].Load()
+		if last == nil || last.id != id {
+			continue
 		}
+		text, e := c.describe(last.key, r, t)
+		lines = append(lines, "the last response for a request "+classNames[class]+" "+text)
+		isKnown = true
+		hasResponse = hasResponse || (e != nil && v.couldSend(e, class, r, t, d))
 	}
-	if len(lines) == 1 {
-		lines = append(lines, "this replica remembers no response for the URL; request it, and run this command again")
+	if !isKnown {
+		lines = append(lines, "this replica remembers no response for "+r.Facts.Host()+r.path()+"; request that URL, and run this command again")
 	}
-	return lines
+	return lines, hasResponse
+}
+
+// couldSend reports whether an entry of the given class would be sent if the request had that entry's key.
+func (v *Visit) couldSend(e *Entry, of class, r *Request, t *route.Table, d *route.Decision) bool {
+	own, _ := v.classify(r, e.policy)
+	switch now := time.Now(); {
+	case own != of:
+		return false
+	case d.Node == nil:
+		return e.maySubstitute(t, r.staleFor(), now)
+	default:
+		return e.isCurrent(d) && now.Before(e.expires.Add(e.whileUpdating))
+	}
 }
 
 func (v *Visit) describeClass(r *Request, policy *route.Policy) string {
@@ -74,28 +91,41 @@ func (v *Visit) describeClass(r *Request, policy *route.Policy) string {
 	return "the request has credentials" + needsPublic
 }
 
-// describe returns a predicate about the item with the given key.
-func (c *Cache) describe(key memstore.Key, t *route.Table) string {
+// describe returns a predicate about the item with the given key, and its entry unless that is revoked.
+func (c *Cache) describe(key memstore.Key, r *Request, t *route.Table) (string, *Entry) {
 	item := c.store.Get(key)
 	if item == nil {
-		return "has been evicted"
+		return "has been evicted", nil
 	}
 	defer item.Release()
-	e, isEntry := item.Value.(*Entry)
-	if dir, _ := item.Value.(*directory); !isEntry && dir.vary == nil {
-		return "was not stored: " + dir.refusal.String()
-	} else if !isEntry {
-		return "has been replaced"
+	switch value := item.Value.(type) {
+	case *Entry:
+		if value.isRevoked(t) {
+			return "has been purged, or a request has changed the resource", nil
+		}
+		return value.describe(t, r.staleFor()), value
+	case *directory:
+		if value.vary == nil {
+			return "was not stored: " + value.refusal.String(), nil
+		}
 	}
-	since := func(t time.Time) string { return textfmt.Duration(time.Since(t).Abs().Round(time.Second)) }
-	switch stored := "was stored from " + e.run.Worker(); {
-	case e.isRevoked(t):
-		return stored + ", but has been purged or changed"
+	return "has been replaced", nil
+}
+
+func (e *Entry) describe(t *route.Table, staleFor time.Duration) string {
+	now := time.Now()
+	distance := func(at time.Time) string { return textfmt.Duration(now.Sub(at).Abs().Round(time.Second)) }
+	text := "was stored from " + e.run.Worker()
+	switch {
 	case !e.run.IsCurrent():
-		return stored + ", which has restarted or left service since"
-	case time.Now().Before(e.expires):
-		return fmt.Sprintf("%s, is %s old, and stays fresh for %s", stored, since(e.born), since(e.expires))
+		text += ", which has restarted or left service since"
+	case now.Before(e.expires):
+		return fmt.Sprintf("%s, is %s old, and stays fresh for %s", text, distance(e.born), distance(e.expires))
 	default:
-		return stored + ", and expired " + since(e.expires) + " ago"
+		text += ", and expired " + distance(e.expires) + " ago"
 	}
+	if e.maySubstitute(t, staleFor, now) {
+		text += "; it still replaces a failure (stale_for)"
+	}
+	return text
 }

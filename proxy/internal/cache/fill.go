@@ -153,13 +153,23 @@ func (v *Visit) keep(e *Entry, k keys) {
 // refuse ends the fetch of a response that must not be stored. It also deletes the earlier response, and spares the
 // next requests the wait.
 func (v *Visit) refuse(objection verdict) {
-	store := v.cache.store
-	store.Delete(v.storeKey(v.slot))
+	v.cache.store.Delete(v.storeKey(v.slot))
+	v.noteRefusal(objection)
+	v.giveUp(objection)
+}
+
+func (v *Visit) noteRefusal(objection verdict) {
 	v.key = v.key[:v.baseLength]
 	key := v.storeKey(v.slot)
-	store.Put(key, &directory{refusal: objection, refused: time.Now()}, 0)
+	v.cache.store.Put(key, &directory{refusal: objection, refused: time.Now()}, 0)
 	v.cache.remember(v.newRecent(key.Clone()))
-	v.giveUp(objection)
+}
+
+// RefuseIfFilling ends the fill of a body that exceeds its length.
+func (v *Visit) RefuseIfFilling() {
+	if v.IsFilling() {
+		v.refuse(verdict{reason: incomplete})
+	}
 }
 
 // RefuseIfPrivate ends a fill if the rules have made the response private. The argument holds the client's headers.
@@ -179,11 +189,8 @@ func (v *Visit) giveUp(objection verdict) {
 	}
 }
 
-// Abandon ends any wait or fill, and releases the requests that wait for this one. It does nothing for nil.
+// Abandon ends any wait or fill, and releases the requests that wait for this one.
 func (v *Visit) Abandon() {
-	if v == nil {
-		return
-	}
 	v.leaveFlight(false)
 	if v.IsFilling() {
 		v.giveUp(verdict{reason: incomplete})

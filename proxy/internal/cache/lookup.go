@@ -65,6 +65,11 @@ func (v *Visit) LookUp(r *Request, t *route.Table, d *route.Decision, now time.T
 		}
 	}
 
+	if v.hasTimedOut && !v.hasEntries && refused.IsZero() { // long polls must not queue behind each other
+		v.noteRefusal(verdict{reason: slow})
+		refused = now
+	}
+
 	// Most responses to users who are signed in are personal, so only evidence makes such a request wait or lose its conditions.
 	mayBeShared := class != identified || r.IsAsset || e != nil
 	wasLeading, mustWait := v.leads, false

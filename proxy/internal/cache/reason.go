@@ -53,6 +53,7 @@ const (
 	tooLarge
 	noMemory
 	lent
+	slow
 
 	updating
 	outage
@@ -69,7 +70,7 @@ var reasons = [numReasons]struct{ name, text string }{
 	requestHeader:   {"request_header", "the request has the header %"},
 	pathParameter:   {"path_parameter", "the path has a semicolon, which can carry a session"},
 	connectionLogin: {"connection_login", "the request logs in with NTLM or Negotiate"},
-	noNewSessions:   {"no_new_sessions", "its worker gets no new sessions, so that version may not be public"},
+	noNewSessions:   {"no_new_sessions", "it can reach a version that gets no new sessions, and that may not be public"},
 	stopping:        {"stopping", "the process is stopping, and may not learn of a purge"},
 
 	head:            {"head", "the response to HEAD has no body"},
@@ -85,9 +86,10 @@ var reasons = [numReasons]struct{ name, text string }{
 		"Cache-Control: public, max-age=SECONDS, or list the cookies that it does not need in ignore_cookies"},
 	stream:     {"stream", "it is an event stream, or has trailers"},
 	unframed:   {"unframed", "it has neither Content-Length nor chunks, so it could be incomplete"},
-	incomplete: {"incomplete", "it has not arrived completely"},
+	incomplete: {"incomplete", "it has not arrived completely, or does not match its Content-Length"},
 	tooLarge:   {"too_large", "its body exceeds 4 MiB, or its headers 8 KiB"},
 	noMemory:   {"no_memory", "there was no room; raise traffic.cache.memory"},
+	slow:       {"slow", "it has not arrived within 5 s, like that of a long poll"},
 	lent:       {"lent", "another worker has supplied the file"},
 
 	updating: {"updating", "another request is fetching the response"},

@@ -20,11 +20,13 @@ func (v *Visit) Response() (*Entry, *memstore.Item) { return v.entry, v.item }
 // IsNotModified reports whether the client has Response already.
 func (v *Visit) IsNotModified(r *Request) bool { return v.isConditional && v.entry.isKnownTo(r) }
 
-// AppendHead appends the complete HTTP/1.1 headers of the entry, without Content-Length.
-func (e *Entry) AppendHead(to []byte, now time.Time) []byte {
-	to = append(append(to, e.head...), "Age: "...)
-	to = strconv.AppendInt(to, int64(max(now.Sub(e.born), 0)/time.Second), 10)
-	return append(to, "\r\n\r\n"...)
+// AppendHead appends the complete HTTP/1.1 headers of Response, without Content-Length.
+func (v *Visit) AppendHead(to []byte, now time.Time) []byte {
+	to = append(to, v.entry.head...)
+	if age := max(now.Sub(v.entry.born), 0) / time.Second; age > 0 || v.result != Miss {
+		to = append(strconv.AppendInt(append(to, "Age: "...), int64(age), 10), "\r\n"...)
+	}
+	return append(to, "\r\n"...)
 }
 
 // minBrotliLifetime is how long an entry must stay fresh for its Brotli form to be worth the CPU time.
