@@ -35,6 +35,9 @@ const (
 	ForgottenDeployment Bug = "forgotten-deployment"
 	OutageAtHeal        Bug = "outage-at-heal"
 	UnrecordedOutage    Bug = "unrecorded-outage"
+	IgnoredPurge        Bug = "ignored-purge"
+	EarlyPurge          Bug = "early-purge"
+	SharedSession       Bug = "shared-session"
 )
 
 // Texts describes each bug, in the order in which the self-test runs them.
@@ -65,4 +68,7 @@ var Texts = []struct {
 	{ForgottenDeployment, "a replica that restarts forgets which workers changed their contexts without a quorum"},
 	{OutageAtHeal, "after a partition, a replica stops routing to the workers that the others have expired, although it reaches them"},
 	{UnrecordedOutage, "a replica does not record that an application is unavailable"},
+	{IgnoredPurge, "a replica confirms a purge, but keeps serving the responses"},
+	{EarlyPurge, "a purge succeeds without the confirmation of the other replicas"},
+	{SharedSession, "the response for a session is stored if it has max-age, even without public"},
 }

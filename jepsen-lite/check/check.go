@@ -69,6 +69,7 @@ var Checks = []Check{
 	{"declared-sites", "the requests of a declared site reach only its balancer, and no others do, whatever the aliases, sessions and faults", checkDeclaredSites},
 	{"tcp", "a connection gets its data back intact from a TCP worker of its balancer that is neither drained nor held, and no request reaches a TCP worker", checkTCP},
 	{"scripts", "a script that the session's worker lacks comes intact from another worker of its balancer, and never from a held or stopped one", checkScripts},
+	{"cache", "no client gets another user's response, or a response that was made before a successful purge began", checkCache},
 	{"health", "a worker whose application is known to fail gets no new sessions while another is available", checkHealth},
 	{"rollouts", "a rollout skips no step and shortens none, and no rollback is lost or undone", checkRollouts},
 	{"bad-versions", "a command that deploys a bad version never exits with 0, and updates no further worker", checkBadVersions},

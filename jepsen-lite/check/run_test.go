@@ -26,7 +26,7 @@ func TestShortRunIsInconclusive(t *testing.T) {
 		case "enough":
 			want = Inconclusive
 		case "operators", "registrations", "drained", "sessions", "failover", "reach", "leaderless", "balancers", "health", "convergence", "reports", "panics", "floating-ips", "resources", "rollouts", "sites",
-			"declared-sites", "tcp", "scripts", "local-sessions", "shared-faults", "beliefs", "bad-versions", "outages", "zones", "alarms":
+			"declared-sites", "tcp", "scripts", "cache", "local-sessions", "shared-faults", "beliefs", "bad-versions", "outages", "zones", "alarms":
 			want = LeftOut
 		}
 		if v.Result != want {

@@ -108,6 +108,9 @@ const (
 	// Script is a request to the replica o.Via for a script that only one worker has. o.What is the path of the application.
 	// o.Want is that worker, or empty if the script must stay hidden. o.Saw is Altered if the content has changed.
 	Script Kind = "script"
+	// Page is a request of the user o.Who to the replica o.Via for the path o.What, for which a rule enables the cache.
+	// o.Edition is the response, if the outcome is OK. The request is allowed to fail.
+	Page Kind = "page"
 	// Stray records that the TCP worker o.Who received the bytes in o.Saw, which no TCP client sends.
 	Stray Kind = "stray"
 	// Alarms is a status of the replica o.Via. o.Failing and o.Unavailable list the applications for
@@ -230,6 +233,8 @@ type Operation struct {
 
 	Status int `json:"status,omitempty"` // the HTTP status of a real replica's response to a Request or Visit
 
+	Edition *Edition `json:"edition,omitempty"` // set only in Page operations
+
 	Failing     []string `json:"failing,omitempty"`     // context paths with the problem application_failing
 	Unavailable []string `json:"unavailable,omitempty"` // context paths with the problem no_usable_worker
 	Lagging     bool     `json:"lagging,omitempty"`     // the replica has the problem lagging for itself
@@ -240,7 +245,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, DeclaredSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Connection, Script, Stray, Alarms, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, DeclaredSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Connection, Script, Page, Stray, Alarms, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

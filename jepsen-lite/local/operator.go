@@ -29,6 +29,10 @@ type operator struct {
 	// command can still take effect until its fault is healed.
 	repeat []order
 
+	// purging is held during each purge, and during a pause. Purges do not need mu, because an action
+	// can hold that for a whole partition.
+	purging sync.Mutex
+
 	hasStoppedSite bool // all replicas remember the host name of stoppedSite
 }
 
@@ -47,7 +51,6 @@ var operatorActions = []operatorAction{
 	{share: 2, do: suspendBriefly("hold", true)},
 	{share: 1, do: (*localRunner).changeWeight, feature: feature.Weights},
 	{share: 1, do: (*localRunner).reloadUnchanged},
-	{share: 1, do: (*localRunner).purgeCache, feature: feature.Cache},
 	{share: 2, do: (*localRunner).suspendTCPWorker, feature: feature.TCP},
 }
 
@@ -87,6 +90,7 @@ func (l *localRunner) runOperator(ctx context.Context) {
 // pauseOperator waits for the operator's current action, and prevents further ones until the
 // returned function is called. No worker is drained or held then.
 func (l *localRunner) pauseOperator(ctx context.Context) (resume func()) {
+	l.operator.purging.Lock()
 	l.operator.mu.Lock()
 	orders := l.operator.repeat
 	l.operator.repeat = nil
@@ -96,7 +100,10 @@ func (l *localRunner) pauseOperator(ctx context.Context) (resume func()) {
 		}
 		l.insist(ctx, rand.New(rand.NewPCG(l.Seed, 2002)), o)
 	}
-	return l.operator.mu.Unlock
+	return func() {
+		l.operator.mu.Unlock()
+		l.operator.purging.Unlock()
+	}
 }
 
 // randomWorker returns the specification of a worker. Half of the time it is a worker of
@@ -152,12 +159,6 @@ func (l *localRunner) changeWeight(ctx context.Context, rng *rand.Rand) {
 
 func (l *localRunner) reloadUnchanged(ctx context.Context, rng *rand.Rand) {
 	l.sendOrder(ctx, rng, reloadOrder)
-}
-
-// purgeCache purges the application of a random worker.
-func (l *localRunner) purgeCache(ctx context.Context, rng *rand.Rand) {
-	prefix := feature.Host + l.randomWorker(rng).App
-	l.sendOrder(ctx, rng, order{"purge " + prefix, api.PurgeCache.Request(api.PurgeRequest{URLPrefix: prefix})})
 }
 
 // order is a request to the admin API, with its description for the history.

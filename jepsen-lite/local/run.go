@@ -101,6 +101,9 @@ func Run(ctx context.Context, c Config) error {
 // withCluster starts the replicas and workers, calls the test function, and stops them again.
 func withCluster(ctx context.Context, c Config, test func(*localRunner, context.Context) error) (err error) {
 	c.Makes = expectedKinds
+	if slices.Contains(c.Features, feature.Cache) {
+		c.Makes = append(slices.Clone(c.Makes), history.Page)
+	}
 	if c.Old == "" {
 		c.Makes = append(slices.Clone(c.Makes), history.Alarms)
 	}
@@ -255,6 +258,12 @@ func (l *localRunner) startWorkload(ctx context.Context) {
 	}
 	if l.features.Has(feature.MissingFiles) {
 		l.workload.Go(func() { l.runScriptClient(ctx) })
+	}
+	if l.features.Has(feature.Cache) {
+		for i := range pageClientCount {
+			l.workload.Go(func() { l.runPageClient(ctx, i) })
+		}
+		l.workload.Go(func() { l.runPurges(ctx) })
 	}
 	if l.features.Has(feature.DeclaredSites) {
 		l.workload.Go(func() { l.visitDeclaredSites(ctx) })

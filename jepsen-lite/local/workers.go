@@ -47,6 +47,8 @@ type worker struct {
 	spec  feature.Worker
 	named bool // the worker also registers the name of its machine as an alias
 
+	started time.Time // distinguishes the incarnations
+
 	isKnownByName    bool // its address has workersHostName in place of an IP address
 	hasOtherSettings bool // see sites.ChangeSettings
 
@@ -140,7 +142,7 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 		}
 	}
 	name := spec.Name
-	w = &worker{spec: spec, named: named, isKnownByName: l.isKnownByName(spec), release: start.release, onlyReplica: start.onlyReplica, hasOtherSettings: start.hasOtherSettings}
+	w = &worker{started: time.Now(), spec: spec, named: named, isKnownByName: l.isKnownByName(spec), release: start.release, onlyReplica: start.onlyReplica, hasOtherSettings: start.hasOtherSettings}
 	var balancers []string
 	via := map[string]string{} // replica name by MCMP address
 	for _, r := range l.cluster.Replicas {
@@ -221,6 +223,7 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 //	order   redirects after orderTime, as a form does
 //	text    returns text that is worth compressing
 //	*.js    see serveScript
+//	cached/ see serveCachedPage
 //
 // Every version serves styleSheet and fails feature.ExemptPath. It also adds the status to the
 // response to a gRPC call.
@@ -251,6 +254,8 @@ func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
 			<-r.Context().Done()
 		}
 		panic(http.ErrAbortHandler)
+	case path.Dir(r.URL.Path) == feature.CachedPath:
+		w.serveCachedPage(rw, r)
 	case page == "order":
 		if syncutil.Sleep(r.Context(), orderTime) == nil {
 			http.Redirect(rw, r, "http://"+r.Host+w.spec.App+"/orders/1", http.StatusSeeOther)

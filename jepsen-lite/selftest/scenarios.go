@@ -59,4 +59,7 @@ var scenarios = []scenario{
 	{planted.ForgottenDeployment, "beliefs", simArgs("20s", "restart-in-cut-site,transfer")},
 	{planted.OutageAtHeal, "local-sessions", simArgs("20s", "cut-site-until-expiry,transfer")},
 	{planted.UnrecordedOutage, "outages", append(localArgs("2s", "outage"), "--features", "none")},
+	{planted.IgnoredPurge, "cache", append(localArgs("5s", "transfer"), "--features", "cache")},
+	{planted.EarlyPurge, "cache", append(localArgs("5s", "cut-follower"), "--features", "cache")},
+	{planted.SharedSession, "cache", append(localArgs("5s", "transfer"), "--features", "cache")},
 }

@@ -139,7 +139,7 @@ var All = []Feature{
 	{Name: TCP, Text: "TCP listeners forward connections to balancers that also have HTTP workers or declared sites", configure: addTCPWorkers},
 	{Name: Databases, Text: "a TCP listener follows the one of two workers that passes a health check", configure: addDatabases},
 	{Name: MissingFiles, Text: "a client requests scripts that only one worker has, with the session of another"},
-	{Name: Cache, Text: "a rule enables the cache, and the operator purges it", configure: addCache},
+	{Name: Cache, Text: "users request public and personal pages through the cache, and the operator purges it", configure: addCache},
 }
 
 // HasChecks reports whether any application has a health check.

@@ -167,10 +167,10 @@ func addResponses(s *Settings) {
 	s.rule(`path_prefix: /shop/fixed, log: %s`, s.oneOf("false", "true"))
 }
 
-// addCache enables the cache for a path that the clients do not request, because the checks expect
-// each of their requests to reach a worker.
+// addCache enables the cache only for CachedPath, because the checks expect each request of the
+// other clients to reach a worker.
 func addCache(s *Settings) {
-	s.rule(`path_prefix: /shop/cached, cache: {enabled: true, ttl: %s, stale_for: 0s, ignore_cookies: [_ga*]}`, s.oneOf("1s", "1m"))
+	s.rule(`path_prefix: %s, cache: {enabled: true, ttl: %s, stale_for: %s, ignore_cookies: [_ga*]}`, CachedPath, s.oneOf("1s", "1m"), s.oneOf("0s", "1m"))
 }
 
 // addApplicationSettings overrides the balancer's settings for single applications. Only Solo, whose

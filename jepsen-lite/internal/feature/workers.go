@@ -22,6 +22,9 @@ const (
 // ExemptPath is a page that always responds with 500, which the feature ExpectedFailures declares.
 const ExemptPath = Solo + "/soap"
 
+// CachedPath is the directory of the pages for which the feature Cache enables the cache.
+const CachedPath = Shop + "/cached"
+
 // Host is the host name that clients request and that the workers list unless they have one of their own.
 const Host = "www.example"
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/planted"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/rewrite"
 )
@@ -127,7 +128,7 @@ func (v *Visit) judge(r *Request, code int, h Headers, now time.Time) (freshness
 		return freshness{}, objection
 	}
 	lifetime := statedLifetime(h, &d, now)
-	isShared := (d.isPublic && lifetime >= 0) || d.sharedMaxAge >= 0
+	isShared := ((d.isPublic || planted.SharedSession.On()) && lifetime >= 0) || d.sharedMaxAge >= 0
 	if class, cookie := v.classify(r, v.policy); class != anonymous && !isShared {
 		if cookie == "" {
 			return freshness{}, because(notPublic, "credentials")
