@@ -300,6 +300,18 @@ var nginxProbes = map[string][]nginxProbe{
 			stated:  "streams responses and uploads on every path",
 		},
 	},
+	"proxy_cache, proxy_cache_path, proxy_cache_valid, proxy_cache_use_stale, proxy_cache_lock": {
+		{do: requesting("GET /catalog/a"), both: proxyFacts{"status": "200", "worker": "app-1"}},
+		{do: requesting("GET /catalog/a"), both: proxyFacts{"status": "200", "worker": ""}},
+		{do: repeating(2, "worker", requesting("GET /catalog/private")), both: proxyFacts{"values": "app-1 app-1"}},
+		{do: repeating(2, "worker", requesting("GET /cart")), both: proxyFacts{"values": "app-1 app-1"}},
+		{
+			do:      repeating(1, "worker", requesting("GET /catalog/a", "Cookie: cart=1")),
+			nginx:   proxyFacts{"values": ""},
+			quorate: proxyFacts{"values": "app-1"},
+			stated:  "gives a stored page to a request with cookies too",
+		},
+	},
 	"proxy_ssl_verify, proxy_ssl_trusted_certificate": {
 		{do: requesting("GET /"), both: proxyFacts{"status": "200", "worker": "app-3"}},
 	},

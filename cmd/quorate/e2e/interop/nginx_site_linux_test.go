@@ -242,7 +242,7 @@ func (s *nginxSite) newProxy() *comparedProxy {
 var (
 	ipv4Address   = regexp.MustCompile(`\b\d+\.\d+\.\d+\.\d+\b`)
 	portOnly      = regexp.MustCompile(`listen \d+[ ;]|":\d+"`)
-	httpDirective = regexp.MustCompile(`(?ms)^(?:(?:upstream|map|server) .*?^}|(?:limit_req_zone|log_format) .*?;)$`)
+	httpDirective = regexp.MustCompile(`(?ms)^(?:(?:upstream|map|server) .*?^}|(?:limit_req_zone|log_format|proxy_cache_path) .*?;)$`)
 )
 
 // localize replaces the addresses and paths of an example with those of the test.
@@ -254,6 +254,7 @@ func (p *comparedProxy) localize(example string) string {
 		`":443"`, strconv.Quote(p.secure),
 		"10.1.0.", "127.1.0.",
 		"/var/log/shop", p.logDir,
+		"/var/cache/shop", p.logDir + "/cache",
 		"/var/www", p.dir + "/var/www",
 		"/etc/", p.dir + "/etc/",
 	}

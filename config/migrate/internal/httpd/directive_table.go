@@ -155,6 +155,27 @@ func directiveHandlers() map[string]handler {
 		"setenvifexpr": handleSetEnv, "browsermatch": handleSetEnv, "browsermatchnocase": handleSetEnv,
 		"jkenvvar": handleJkEnvVar,
 
+		// mod_cache
+		"cacheenable":                      handleCacheEnable,
+		"cachedisable":                     handleCacheDisable,
+		"cachedefaultexpire":               handleCacheDefaultExpire,
+		"cacheignorenolastmod":             handleCacheIgnoreNoLastMod,
+		"cachestaleonerror":                handleCacheStaleOnError,
+		"cachequickhandler":                handleCacheQuickHandler,
+		"cacheignoreheaders":               handleCacheIgnoreHeaders,
+		"cacheignorecachecontrol":          notNeeded("quorate always ignores a client's no-cache, and obeys its no-store"),
+		"cachestoreprivate":                notNeededWith("Off", "quorate never stores a response with private: let the application send public"),
+		"cachestorenostore":                notNeededWith("Off", "quorate never stores a response with no-store: let the application send public and max-age"),
+		"cachestoreexpired":                notNeededWith("Off", "quorate stores a response only if it has a lifetime: let the application send max-age or stale-while-revalidate"),
+		"cacheignorequerystring":           notNeededWith("Off", "quorate stores a response for each query"),
+		"cacheignoreurlsessionidentifiers": notNeededWith("None", "quorate stores a response for each query, and a path with a semicolon bypasses the cache"),
+		"cachekeybaseurl":                  unsupported("quorate stores a response for each scheme, host and port"),
+		"cacheminexpire":                   notNeededWith("0", "quorate never extends the lifetime that a response states"),
+		"cachemaxexpire":                   unsupported("quorate keeps a response for the lifetime that it states, or until a deployment or a purge"),
+		"cachelastmodifiedfactor":          unsupported("quorate derives no lifetime from Last-Modified: let the application send max-age, or set ttl"),
+		"cacheheader":                      notNeededWith("Off", "quorate sends no X-Cache: a cached response has Age, and the access log has the result"),
+		"cachedetailheader":                notNeededWith("Off", "quorate sends no X-Cache-Detail: quorate why explains what the cache has done"),
+
 		// mod_md
 		"mdomain":                  handleMDomain,
 		"mdmember":                 handleMDomain,

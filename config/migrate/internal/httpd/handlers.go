@@ -281,7 +281,7 @@ func unknownOutcome(d *source.Directive) outcome {
 	}
 	for _, family := range [][2]string{
 		{"rewrite", "quorate has no rewrite maps"},
-		{"cache", "quorate does not cache responses"},
+		{"cache", "quorate's cache has no such setting"},
 		{"expires", "set Cache-Control with response_headers in a rule for the paths, " +
 			"or let the application set its cache lifetimes, as with Tomcat's ExpiresFilter"},
 		{"substitute", "quorate does not modify request or response bodies"},

@@ -62,6 +62,8 @@ type host struct {
 	closed            []rule              // reject the requests of restrictions that were not converted
 	preservedHost     []headerChange      // from ProxyPreserveHost
 	always            []rule              // rules that no section can override
+	cache             hostCache           // the directives of mod_cache
+	cacheRules        []rule              // from deriveCacheRules
 	rules             []rule              // cached result of rulesOf
 }
 

@@ -13,6 +13,7 @@
 //	routing.go          ProxyPass, Redirect and SetHandler; rewrite.go converts mod_rewrite
 //	registered.go       which hosts serve mod_cluster's applications; declared_sites.go writes shared.sites
 //	access_eval.go      httpd's access control; access_rules.go turns it into rules
+//	cache_rules.go      mod_cache; cache_exclusions.go finds the requests that must stay uncached
 //	vhost_rules.go      merges and writes the rules of all virtual hosts
 //	balancers.go        the balancers of each host; workers.go turns their members into static workers
 //	scoped_settings.go  global settings whose values can differ between httpd's routes; narrowing.go writes them
@@ -68,7 +69,11 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) {
 		c.assumeListens(s, tree.Body[0])
 	}
 	w.runDeferred()
+	w.findCacheExclusions(tree.Body, nil)
 	c.resolveBalancers(s)
+	for _, h := range append([]*host{s.main}, s.hosts...) {
+		c.deriveCacheRules(s, h)
+	}
 	c.writeListeners(s)
 	c.writeWorkers(s)
 	for len(w.afterListeners) > 0 {

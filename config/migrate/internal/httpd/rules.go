@@ -119,7 +119,7 @@ func (r rule) narrowTo(where match) (rule, bool) {
 }
 
 // neutralValues holds the value with which a rule overrides a later rule, and has no other effect.
-var neutralValues = map[string]string{"allow_clients": "all", "client_certificate": "none", keyAuth: "none", "compress": "false", keyReplaceErrors: "none"}
+var neutralValues = map[string]string{"allow_clients": "all", "client_certificate": "none", keyAuth: "none", "compress": "false", keyCache: "false", keyReplaceErrors: "none"}
 
 func (r *rule) isNeutral() bool {
 	if r.act != nil {
@@ -180,7 +180,7 @@ func pruneRules(all []rule) []rule {
 // isUnused reports whether r has a setting for forwarded requests, but quorate redirects or rejects
 // every request that r matches. A rewritten path could still reach those paths.
 func isUnused(all []rule, r *rule) bool {
-	if !source.OneOf(strings.Fields(r.key)[0], "allow_clients client_certificate auth request_headers compress body_bytes response_timeout upgrade_protocols ajp_attributes replace_worker_errors") {
+	if !source.OneOf(strings.Fields(r.key)[0], "allow_clients client_certificate auth request_headers compress cache body_bytes response_timeout upgrade_protocols ajp_attributes replace_worker_errors") {
 		return false
 	}
 	at := slices.IndexFunc(all, func(a rule) bool {

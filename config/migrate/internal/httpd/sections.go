@@ -28,6 +28,7 @@ type section struct {
 	actions      []rule // Redirect, ProxyPass and SetHandler in a Location
 	upgrades     []rule // from a RewriteRule for WebSockets in a Location
 	settings     settings
+	cache        cacheSettings
 	indexes      *source.Directive // DirectoryIndex
 	methods      *source.Directive // AllowMethods
 	preserveHost string            // argument of ProxyPreserveHost
@@ -187,6 +188,7 @@ func (s *server) rulesOf(h *host) []rule {
 	actions = s.completeFixedResponses(h, actions, access, sections)
 	all := slices.Concat(applyAccessToRedirects(actions, access), access, headers, h.always, inherited(s, h, func(o *host) []rule { return o.exemptions }))
 	all = append(all, s.logRules(h)...)
+	all = append(all, h.cacheRules...)
 	for _, in := range slices.Backward(sections) {
 		for _, r := range slices.Backward(in.others) {
 			for _, r.match = range intersectAll([]match{r.match}, in.where) {

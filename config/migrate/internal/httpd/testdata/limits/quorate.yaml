@@ -64,9 +64,11 @@ shared:
       response_headers:
         add:
           Via: "1.1 $host"
+    # httpd.conf:48: CacheEnable disk /
     # httpd.conf:46: SetOutputFilter DEFLATE
     # httpd.conf:33: ProxyErrorOverride On
-    - compress: true
+    - cache: true
+      compress: true
       replace_worker_errors: [all]
   use_alias: false # UseAlias defaults to Off in httpd
 access_log:
