@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/proxy/internal/cache"
 	"github.com/quorate/quorate/proxy/pool"
 )
 
@@ -34,6 +35,7 @@ func (p *Proxy) Details(q counters.Query) counters.Replica {
 		return c
 	}
 	c.Rules = p.table.Load().RuleCounters()
+	c.Cache = p.cacheCounters()
 	for i, l := range p.clients.listeners {
 		conf := &p.cfg.Listeners[i]
 		features := slices.Clone(conf.Protocols)
@@ -48,5 +50,26 @@ func (p *Proxy) Details(q counters.Query) counters.Replica {
 		slices.Sort(features)
 		c.Listeners = append(c.Listeners, counters.Listener{Address: l.label, Features: features, Connections: l.open.Load(), Requests: l.requests.Load()})
 	}
+	return c
+}
+
+// cacheCounters returns nil unless a rule enables the cache.
+func (p *Proxy) cacheCounters() *counters.Cache {
+	enablesCache := func(r fsm.Rule) bool { return r.Cache.Enabled != nil && *r.Cache.Enabled }
+	if !slices.ContainsFunc(p.table.Load().State().Settings().Rules, enablesCache) {
+		return nil
+	}
+	c := new(counters.Cache)
+	p.cache.Counts(func(result cache.Result, _ cache.Reason, n int64) {
+		switch result {
+		case cache.Refresh: // no client has sent it
+			return
+		case cache.Hit:
+			c.Hits += uint64(n)
+		case cache.Stale:
+			c.Stale += uint64(n)
+		}
+		c.Requests += uint64(n)
+	})
 	return c
 }

@@ -76,3 +76,12 @@ func TestSourceOfFailuresRequiresTheDrainRoleAndAWorkersFault(t *testing.T) {
 		wantEqual(t, name, source != nil && strings.Contains(source.Finding, "/shop/poll"), c.want)
 	}
 }
+
+func TestRequestShowsItsCacheResult(t *testing.T) {
+	c := startConsole(t, func(c *Config) {
+		c.Request = func(context.Context, string) (api.RequestReport, error) {
+			return api.RequestReport{Request: &requestlog.Request{Cache: "miss", CacheReason: "set_cookie"}}, nil
+		}
+	})
+	assertPageContains(t, c.URL+"/requests/1", "<dt>Cache</dt><dd>miss: set_cookie</dd>")
+}

@@ -13,6 +13,7 @@ type rulesPage struct {
 	Replicas []counters.Replica
 	Rules    []ruleRow
 	Pager    pager
+	Cache    *cacheTotals // nil unless a rule enables the cache
 }
 
 type ruleRow struct {
@@ -35,5 +36,31 @@ func (c *Console) loadRules(q *request) (any, error) {
 		}
 	}
 	p.Rules, p.Pager = paginate(q, rows, maxRuleRows)
+	p.Cache = sumCacheCounters(p.Replicas)
 	return p, nil
+}
+
+// cacheTotals is the sum of the replicas' cache counters.
+type cacheTotals struct{ counters.Cache }
+
+// sumCacheCounters returns nil if no replica has counters.
+func sumCacheCounters(replicas []counters.Replica) (sum *cacheTotals) {
+	for _, r := range replicas {
+		if r.Cache == nil {
+			continue
+		}
+		if sum == nil {
+			sum = new(cacheTotals)
+		}
+		sum.Add(*r.Cache)
+	}
+	return sum
+}
+
+// Share formats a part of the requests, such as "75%".
+func (c *cacheTotals) Share(part uint64) string {
+	if c.Requests == 0 {
+		return "–"
+	}
+	return formatRate(100*float64(part)/float64(c.Requests)) + "%"
 }

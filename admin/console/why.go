@@ -224,5 +224,5 @@ func (q *request) Step(step string) string { return cmp.Or(stepTitles[step], ste
 
 var stepTitles = map[string]string{
 	"listener": "Listener", "setting": "Setting", "rule": "Rule", "file": "Static file", "host": "Host", "context": "Application", "balancer": "Balancer", "session": "Session", "cookie": "Cookie", "tls": "Worker TLS", "route": "Session route", "domain": "Failover domain",
-	"zone": "Zone", "choose": "Worker selection", "hold": "Maintenance", "limit": "Concurrency limit", "wait": "Wait for a worker", "reach": "Reachability at that time", "dates": "Dates",
+	"zone": "Zone", "choose": "Worker selection", "hold": "Maintenance", "limit": "Concurrency limit", "wait": "Wait for a worker", "cache": "Cache", "reach": "Reachability at that time", "dates": "Dates",
 }

@@ -25,6 +25,20 @@ type Replica struct {
 	Worker    *Worker    `json:"worker"`
 	Rules     []Rule     `json:"rules"`
 	Listeners []Listener `json:"listeners"`
+	Cache     *Cache     `json:"cache,omitempty"` // nil unless a rule enables the cache
+}
+
+// Cache counts the clients' requests for which a rule has enabled the cache, since the replica started.
+type Cache struct {
+	Requests    uint64
+	Hits, Stale uint64 // the parts of Requests with these results
+}
+
+// Add adds the counts of another replica.
+func (c *Cache) Add(other Cache) {
+	c.Requests += other.Requests
+	c.Hits += other.Hits
+	c.Stale += other.Stale
 }
 
 // A Point is the traffic during a step of 15 seconds.

@@ -94,6 +94,11 @@ func (r *Request) connectionOutcome() string {
 // IsFromCache reports whether the client has got a stored response, and no worker has confirmed it for this request.
 func (r *Request) IsFromCache() bool { return r.Cache == "hit" || r.Cache == "stale" }
 
+// CacheResult returns what the cache has done and why, such as "miss: set_cookie", or "" if no rule enables the cache.
+func (r *Request) CacheResult() string {
+	return strings.Join(textfmt.NonEmpty(r.Cache, r.CacheReason), ": ")
+}
+
 // isFromWorker reports whether the client received a worker's status code.
 func (r *Request) isFromWorker() bool {
 	n := len(r.Attempts)

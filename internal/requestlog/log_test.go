@@ -281,3 +281,15 @@ func TestOutcomeDecidesClassAndCause(t *testing.T) {
 		}
 	}
 }
+
+func TestCacheResultIncludesItsReason(t *testing.T) {
+	for want, r := range map[string]Request{
+		"":              {},
+		"hit":           {Cache: "hit"},
+		"stale: outage": {Cache: "stale", CacheReason: "outage"},
+	} {
+		if r.CacheResult() != want {
+			t.Errorf("got %q, want %q", r.CacheResult(), want)
+		}
+	}
+}

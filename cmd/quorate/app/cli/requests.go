@@ -202,6 +202,9 @@ func printRequests(g *cmdutil.Globals, t *textfmt.Table, list []requestlog.Reque
 	today := time.Now().In(g.TimeZone()).Format(time.DateOnly + " ")
 	for _, r := range list {
 		line := textfmt.Dash(r.Title())
+		if r.Cache != "" {
+			line += " [cache " + r.CacheResult() + "]"
+		}
 		if cause := r.Cause(); cause != "" {
 			line += " (" + cause + ")"
 		}

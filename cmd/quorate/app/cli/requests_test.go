@@ -31,6 +31,13 @@ func TestRequestsExplainsFiltersThatCannotMatch(t *testing.T) {
 	})
 }
 
+func TestRequestsShowsTheCacheResult(t *testing.T) {
+	found := requestlog.Result{Requests: []requestlog.Request{{ID: "r1", Method: "GET", Path: "/shop", Status: 200, Cache: "miss", CacheReason: "set_cookie"}}}
+	runStubbed(t, []stubbedCommand{
+		{"requests", clitest.Stubs{clitest.On(api.SearchRequests, found)}, 0, "TIME ...\n... GET /shop [cache miss: set_cookie]\n"},
+	})
+}
+
 func TestRequestsSearchesTheAccessLogOfAnEarlierProcess(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "access.log")
