@@ -70,18 +70,21 @@ func (v *Visit) IsFilling() bool { return v != nil && v.fetch != nil && v.fetch.
 func (v *Visit) reserve(size int64) bool {
 	f, store := v.fetch, v.cache.store
 	more := size - f.reserved
-	// As much again must stay free, so that large bodies for slow clients leave room for small pages.
-	if !store.Reserve(2 * more) {
+	isCrowded := size > maxSmallBody && store.Pinned()+more > store.Limit()/2
+	if isCrowded || !store.Reserve(more) {
 		v.refuse(verdict{reason: noMemory})
 		return false
 	}
-	store.Free(more)
 	f.reserved = size
 	f.content = append(make([]byte, 0, size), f.content...)
 	return true
 }
 
-const minReservation = 16 << 10
+const (
+	minReservation = 16 << 10
+	// A body above maxSmallBody stays in memory until a slow client has read it. Such bodies must leave room for the pages.
+	maxSmallBody = 128 << 10
+)
 
 // Add takes the next part of the body. If it returns false, the fill has ended without that part.
 func (v *Visit) Add(part []byte) bool {

@@ -44,10 +44,12 @@ const itemOverhead = 512
 type Item struct {
 	Value any
 
-	store *Store
-	key   Key
-	size  atomic.Int64
-	users atomic.Int32 // includes the Store until it evicts the item
+	store    *Store
+	key      Key
+	size     atomic.Int64
+	listed   atomic.Int64 // the part of size that counts in Store.listed
+	listings atomic.Int32 // 1 while the store has the item, and 2 while it replaces itself
+	users    atomic.Int32 // includes the Store until it evicts the item
 }
 
 // Release ends a use that Get has begun. It does nothing for nil.
@@ -70,10 +72,25 @@ func (i *Item) Grow(n int64) bool {
 		if present != i {
 			return present, otter.CancelOp
 		}
-		i.users.Add(1) // the item replaces itself to be weighed again, which releases it once
+		i.list() // the item replaces itself to be weighed again, which unlists it once
 		return i, otter.WriteOp
 	})
 	return true
+}
+
+// list adds the store as a user.
+func (i *Item) list() {
+	i.users.Add(1)
+	i.listings.Add(1)
+	size := i.size.Load()
+	i.store.listed.Add(size - i.listed.Swap(size))
+}
+
+func (i *Item) unlist() {
+	if i.listings.Add(-1) == 0 {
+		i.store.listed.Add(-i.listed.Swap(0))
+	}
+	i.Release()
 }
 
 // retain adds a user, unless the last user has released the item.
@@ -88,19 +105,39 @@ func (i *Item) retain() bool {
 
 // A Store is safe for concurrent use. It prefers the items that are in demand to those that were used once.
 type Store struct {
-	items *otter.Cache[Key, *Item]
-	limit int64
-	used  atomic.Int64
+	items    *otter.Cache[Key, *Item]
+	limit    int64
+	used     atomic.Int64
+	listed   atomic.Int64 // the part of used that an eviction can free
+	capacity atomic.Int64 // the current limit on listed
 }
 
 // New returns an empty Store with a positive limit in bytes.
 func New(limit int64) *Store {
-	return &Store{limit: limit, items: otter.Must(&otter.Options[Key, *Item]{
-		MaximumWeight: uint64(limit - limit/3), // a full store must leave room for the items that replace others
+	s := &Store{limit: limit}
+	s.capacity.Store(capacityFor(limit))
+	s.items = otter.Must(&otter.Options[Key, *Item]{
+		MaximumWeight: uint64(s.capacity.Load()),
 		Weigher:       func(_ Key, i *Item) uint32 { return uint32(i.size.Load()) },
-		OnDeletion:    func(e otter.DeletionEvent[Key, *Item]) { e.Value.Release() },
+		OnDeletion:    func(e otter.DeletionEvent[Key, *Item]) { e.Value.unlist() },
 		Executor:      func(maintain func()) { maintain() }, // so that an eviction frees its memory at once
-	})}
+	})
+	return s
+}
+
+// capacityFor returns how much of the available memory the items may take. The rest is for the items that replace others.
+func capacityFor(available int64) int64 { return max(available-available/3, 1) }
+
+// Pinned returns the memory that no eviction can free: the reservations, and the evicted items that clients still read.
+func (s *Store) Pinned() int64 { return max(s.used.Load()-s.listed.Load(), 0) }
+
+// adjustCapacity makes the items fit into the memory that is not pinned. Otherwise slow clients could fill the store, and
+// nothing would ever be evicted.
+func (s *Store) adjustCapacity() {
+	old, next := s.capacity.Load(), capacityFor(s.limit-s.Pinned())
+	if max(old-next, next-old) > old/8 && s.capacity.CompareAndSwap(old, next) {
+		s.items.SetMaximum(uint64(next))
+	}
 }
 
 // Get returns an item, which the caller must release, or nil.
@@ -118,12 +155,14 @@ func (s *Store) Put(key Key, value any, size int) { s.PutAndGet(key, value, size
 // PutAndGet is like Put, but returns the item, which the caller must release, or nil.
 func (s *Store) PutAndGet(key Key, value any, size int) *Item {
 	total := int64(itemOverhead + len(key.Path) + size)
+	s.adjustCapacity()
 	if !s.Reserve(total) {
 		return nil
 	}
 	i := &Item{Value: value, store: s, key: key.Clone()}
 	i.size.Store(total)
-	i.users.Store(2)
+	i.users.Store(1)
+	i.list()
 	s.items.Set(i.key, i)
 	return i
 }

@@ -107,7 +107,32 @@ func TestGrownItemsAreEvictedByTheirNewSize(t *testing.T) {
 	for n := range 100 {
 		s.Delete(keyOf(n))
 	}
-	if s.Used() != 0 {
-		t.Errorf("%d bytes remain", s.Used())
+	if s.Used() != 0 || s.listed.Load() != 0 {
+		t.Errorf("%d bytes remain, and %d count as listed", s.Used(), s.listed.Load())
+	}
+}
+
+func TestNewItemsReplaceOthersWhileClientsPinMostOfTheMemory(t *testing.T) {
+	s := New(testLimit)
+	var pinned []*Item
+	for n := range 8 {
+		pinned = append(pinned, s.PutAndGet(keyOf(-1-n), "value", testLimit/10))
+		s.Delete(keyOf(-1 - n))
+	}
+	for n := range 1000 {
+		item := s.PutAndGet(keyOf(n), "value", 1000)
+		if item == nil {
+			t.Fatalf("item %d does not fit beside %d bytes, of which %d are pinned", n, s.Used(), s.Pinned())
+		}
+		item.Release()
+	}
+	for _, item := range pinned {
+		item.Release()
+	}
+	for n := range 1000 {
+		s.Put(keyOf(n), "value", 1000)
+	}
+	if s.Used() < testLimit/2 || s.Pinned() != 0 {
+		t.Errorf("afterwards, the store uses %d bytes, of which %d are pinned", s.Used(), s.Pinned())
 	}
 }
