@@ -9,11 +9,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/proxy/internal/cache"
 	"github.com/quorate/quorate/proxy/internal/compress"
+	"github.com/quorate/quorate/proxy/internal/memstore"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/test/testenv"
 )
 
@@ -214,6 +219,31 @@ func TestLongPollsWaitForEachOtherOnlyOnce(t *testing.T) {
 	}
 	r.sendGets(5, "/poll")
 	w.awaitRequests(10)
+}
+
+func TestLongPollsAreRecognizedAgainAfterAPause(t *testing.T) {
+	r, _ := startCache(t, serveEditions())
+	in := r.Settings().Inspect(r.Table(), route.Request{Method: "GET"}, "localhost", "/poll", nil)
+	request, d := in.x.cacheRequest(), route.Decide(r.Table(), &in.x.facts)
+	synctest.Test(t, func(t *testing.T) {
+		c := cache.New(memstore.New(1 << 20))
+		for round := range 2 {
+			polls := make([]cache.Visit, 3)
+			for i := range polls {
+				polls[i].Wake = func() {}
+				polls[i].Begin(c, &request, false)
+				polls[i].LookUp(&request, r.Table(), &d, time.Now())
+			}
+			synctest.Sleep(5 * time.Second)
+			for i := 1; i < len(polls); i++ {
+				step := polls[i].LookUp(&request, r.Table(), &d, time.Now())
+				if step != cache.Forward {
+					t.Errorf("round %d: poll %d still waits", round, i)
+				}
+			}
+			synctest.Sleep(time.Hour)
+		}
+	})
 }
 
 func TestWaitersGetOnlyTheirOwnVariant(t *testing.T) {

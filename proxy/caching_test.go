@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"compress/gzip"
 	"fmt"
 	"io"
 	"net"
@@ -164,6 +165,26 @@ func TestSessionInLinksIsNotCachedWithoutACookie(t *testing.T) {
 	}
 }
 
+func TestSessionInLinksIsFoundInAPageThatTheWorkerHasCompressed(t *testing.T) {
+	for link, want := range map[string]string{"next;jsessionid=1.a": "miss session_in_body", "next": "hit"} {
+		var page strings.Builder
+		w := gzip.NewWriter(&page)
+		io.WriteString(w, numberedText(100_000)+link)
+		w.Close()
+		r, _ := startCache(t, respondWith(reply(200, page.String(), public, "Content-Encoding: gzip")))
+		r.get("/", "Accept-Encoding: gzip")
+		r.get("/", "Accept-Encoding: gzip").want(t, 200, page.String())
+		r.wantCacheResult(want)
+	}
+}
+
+func TestEntryBelongsToItsApplication(t *testing.T) {
+	r, _ := startCache(t, serveEditions(public))
+	r.get("/shop/list").want(t, 200, "edition 1.")
+	r.tell(fsm.OpEnable, "a", "/shop")
+	r.get("/shop/list").want(t, 200, "edition 2.")
+}
+
 func TestRulesApplyToEveryHit(t *testing.T) {
 	r, _ := startCache(t, serveEditions(public), func(rule *fsm.Rule) {
 		rule.RateLimit = perDay(3, "")
@@ -296,6 +317,61 @@ func TestExpiredEntryIsRevalidated(t *testing.T) {
 			t.Errorf("the next client got %q", got)
 		}
 		r.wantCacheResult(want)
+	}
+}
+
+func TestRevalidatedEntryEndsWithTheWorkerThatMadeItsBody(t *testing.T) {
+	handler := serveInTurn(
+		reply(200, "old body", `ETag: "1"`, expired+"\r\nCache-Control: public"),
+		"HTTP/1.1 304 Not Modified\r\n"+public+"\r\n\r\n",
+		reply(200, "new body", public))
+	r, _ := startCache(t, handler)
+	r.register("b", startWorker(t, handler))
+	r.get("/", sessionOfA)
+	r.get("/", "Cookie: JSESSIONID=2.b").want(t, 200, "old body")
+	r.wantCacheResult("revalidated")
+	r.announce("a")
+	r.get("/", "Cookie: JSESSIONID=2.b").want(t, 200, "new body")
+}
+
+func TestRevalidationDoesNotReplaceAnIgnoredCookie(t *testing.T) {
+	r, _ := startCache(t, serveInTurn(
+		reply(200, "page", `ETag: "1"`, expired+"\r\nCache-Control: public"),
+		"HTTP/1.1 304 Not Modified\r\nSet-Cookie: JSESSIONID=2.a\r\n\r\n",
+	), func(rule *fsm.Rule) { rule.Cache.IgnoreCookies = []string{"JSESSIONID"} })
+	r.get("/", sessionOfA+"; theme=dark")
+	if got := r.get("/", sessionOfA+"; theme=dark").Header.Get("Set-Cookie"); got != "" {
+		t.Errorf("the user got %q", got)
+	}
+	r.wantCacheResult("revalidated set_cookie")
+}
+
+func TestRequestOverHTTP2IsRefreshed(t *testing.T) {
+	r := runH2(t, nil)
+	r.register("a", startWorker(t, serveInTurn(reply(200, "old", expired), reply(200, "new", public))))
+	r.setRules(cacheRule())
+	c := dialH2(t, r.addr, nil)
+	for i, want := range []string{"old", "old", "new"} {
+		id := uint32(2*i + 1)
+		c.Request(id, true, "GET", "/")
+		if got := c.WaitResponse(id); got.Body != want {
+			t.Errorf("response %d is %q, want %q", i, got.Body, want)
+		}
+		r.awaitIdle()
+	}
+}
+
+func TestStaleRedirectIsRewrittenWithoutAWorker(t *testing.T) {
+	for _, op := range []fsm.Op{fsm.OpStop, fsm.OpRemove} {
+		r, _ := startCache(t, respondWith(reply(301, "", public, "Location: /app/next")), func(rule *fsm.Rule) {
+			rule.PathPrefix = "/shop"
+			rule.ReplacePrefix = "/app"
+		})
+		r.get("/shop/list")
+		r.tell(op, "a", "/")
+		if got := r.get("/shop/list"); got.Header.Get("Location") != "/shop/next" {
+			t.Errorf("after %s: got %s with %v", op, got.Status, got.Header)
+		}
 	}
 }
 

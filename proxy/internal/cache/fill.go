@@ -16,6 +16,7 @@ type fill struct {
 	keys      keys
 	length    int64  // or -1 if it is unknown
 	sessionID string // if the body contains this text, it is personal; "" for a file
+	isGzipped bool   // by the worker
 	content   []byte
 	reserved  int64 // the memory of content
 }
@@ -56,7 +57,9 @@ func (v *Visit) beginFill(r *Request, response *Response, now time.Time) {
 	}
 	f.fill = fill{isFilling: true, entry: e, keys: v.keysFor(r, names), length: response.Length}
 	if !isFile(r, response.Headers) { // a library can mention the parameter
+		coding, _ := response.first("Content-Encoding")
 		f.sessionID = sessionID
+		f.isGzipped = mentions(coding, "gzip")
 	}
 	if response.Length > 0 {
 		v.reserve(response.Length)
@@ -121,7 +124,7 @@ func (v *Visit) Store(hasTrailers bool) bool {
 		v.refuse(verdict{reason: stream})
 	case f.length >= 0 && f.length != int64(len(f.content)):
 		v.Abandon()
-	case f.sessionID != "" && bytes.Contains(f.content, []byte(f.sessionID)):
+	case f.hasSessionID():
 		v.refuse(because(sessionInBody, f.sessionID))
 	default:
 		if cap(f.content) > len(f.content) {
@@ -133,6 +136,15 @@ func (v *Visit) Store(hasTrailers bool) bool {
 		return true
 	}
 	return false
+}
+
+// hasSessionID reports whether the links of the complete body carry a session.
+func (f *fill) hasSessionID() bool {
+	text := f.content
+	if f.isGzipped {
+		text = compress.Gunzip(text)
+	}
+	return f.sessionID != "" && bytes.Contains(text, []byte(f.sessionID))
 }
 
 // keep stores an entry, makes it that of the visit, and wakes the requests that wait for it.

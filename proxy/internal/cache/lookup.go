@@ -65,15 +65,17 @@ func (v *Visit) LookUp(r *Request, t *route.Table, d *route.Decision, now time.T
 		}
 	}
 
-	if v.hasTimedOut && !v.hasEntries && refused.IsZero() { // long polls must not queue behind each other
+	mayWait := refused.IsZero() || now.Sub(refused) >= refusalTime
+	if mayWait && v.hasTimedOut && !v.hasEntries { // long polls must not queue behind each other
 		v.noteRefusal(verdict{reason: slow})
 		refused = now
+		mayWait = false
 	}
 
 	// Most responses to users who are signed in are personal, so only evidence makes such a request wait or lose its conditions.
 	mayBeShared := class != identified || r.IsAsset || e != nil
 	wasLeading, mustWait := v.leads, false
-	if mayBeShared && (refused.IsZero() || now.Sub(refused) >= refusalTime) {
+	if mayBeShared && mayWait {
 		mustWait = v.board(v.storeKey(v.slot), now)
 	} else {
 		v.leaveFlight(false)

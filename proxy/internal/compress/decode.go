@@ -29,6 +29,16 @@ func DecodesTo(coding Coding, encoded, content io.Reader) bool {
 	return coding == Brotli && yieldSameBytes(brotli.NewReader(encoded), content)
 }
 
+// Gunzip decodes up to MaxStored bytes of a gzip body. It stops at the first error.
+func Gunzip(encoded []byte) []byte {
+	r, err := gzip.NewReader(bytes.NewReader(encoded))
+	if err != nil {
+		return nil
+	}
+	content, _ := io.ReadAll(io.LimitReader(r, MaxStored))
+	return content
+}
+
 // yieldSameBytes reports whether two readers yield the same bytes, and end without an error.
 func yieldSameBytes(a, b io.Reader) bool {
 	got, want := make([]byte, maxWrite), make([]byte, maxWrite)

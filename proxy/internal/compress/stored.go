@@ -57,15 +57,18 @@ type pathBodies struct {
 	seen *sightings
 }
 
-// bodiesIn returns the value of an item, or the zero value for nil.
+// bodiesIn returns the bodies of an item, which can be nil. The cache also stores values without a body.
 func bodiesIn(item *memstore.Item) pathBodies {
 	if item == nil {
 		return pathBodies{}
 	}
-	if holder, isHolder := item.Value.(Holder); isHolder {
-		return pathBodies{list: []*storedBody{holder.SharedBody().body.Load()}}
+	switch value := item.Value.(type) {
+	case *pathBodies:
+		return *value
+	case Holder:
+		return pathBodies{list: []*storedBody{value.SharedBody().body.Load()}}
 	}
-	return *item.Value.(*pathBodies)
+	return pathBodies{}
 }
 
 // find returns the stored body with the given content, or nil.
