@@ -339,6 +339,21 @@ func TestPageInDemandSurvivesAScanWithinTheMemoryLimit(t *testing.T) {
 	}
 }
 
+func TestReplacedEntryFreesItsMemory(t *testing.T) {
+	const size = 100_000
+	r, w := startCache(t, respondWith(reply(200, numberedText(size), public)))
+	for range 3 {
+		r.purge("", "/")
+		r.get("/")
+		r.get("/")
+	}
+	w.awaitRequests(3)
+	r.awaitIdle()
+	if used := r.store.Used(); used < size || used >= 2*size {
+		t.Errorf("the store counts %d bytes for one entry", used)
+	}
+}
+
 func TestHitsAllocateNothing(t *testing.T) {
 	testenv.SkipIfShort(t)
 	testenv.SkipIfRace(t)
