@@ -39,6 +39,12 @@ func (x *exchange) planForWorker(b []byte, length int64) (plan compress.Plan) {
 	return plan
 }
 
+// isGeneratedPage reports whether the response in x.resp, which was parsed from b, is a 200 that only a rule can compress.
+func (x *exchange) isGeneratedPage(b []byte) bool {
+	h := compress.Headers{Response: &x.resp, Buffer: b}
+	return h.Status == http.StatusOK && !h.Has("Last-Modified")
+}
+
 // bodyKey identifies the bodies of the request's path within its application.
 func (x *exchange) bodyKey() memstore.Key {
 	key := memstore.Key{Kind: memstore.Bodies, Balancer: x.result.balancer, Path: x.facts.Path.Match}

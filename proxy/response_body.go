@@ -16,10 +16,14 @@ import (
 // writeHeaders, write and end send the response in x.resp from a worker. The arguments are those of
 // downstream.WriteHeaders.
 func (w *responseWriter) writeHeaders(b []byte, length int64, none bool) error {
-	if w.x.caching != nil && w.beginFill(b, length, none) {
+	x := w.x
+	switch {
+	case x.caching != nil && w.beginFill(b, length, none):
 		return nil
+	case !x.hasRules && x.isGeneratedPage(b): // the usual case needs no plan
+		return x.downstream.WriteHeaders(&x.resp, b, length, none)
 	}
-	return w.writeHeadersWith(w.x.planForWorker(b, length), b, length, none)
+	return w.writeHeadersWith(x.planForWorker(b, length), b, length, none)
 }
 
 func (w *responseWriter) writeHeadersWith(plan compress.Plan, b []byte, length int64, none bool) error {

@@ -17,7 +17,7 @@ func (n *formatter) formatJSON(r *Record, more []optionalField) {
 	b = appendString(b, `,"listener":"`, r.Listener)
 	b = appendString(b, `,"client":"`, r.Client)
 	b = appendString(b, `,"host":"`, r.Host)
-	b = appendString(b, `,"method":"`, r.Method)
+	b = appendMethod(b, r.Method)
 	b = appendString(b, `,"path":"`, r.Path)
 	b = appendString(b, `,"query":"`, r.Query)
 	b = appendProtocol(b, r.Protocol)
@@ -66,7 +66,17 @@ func appendString(b []byte, key, value string) []byte {
 	return append(appendJSONEscaped(append(b, key...), value), '"')
 }
 
-// appendProtocol skips the search for characters to escape in the usual values.
+// appendMethod and appendProtocol skip the search for characters to escape in the usual values.
+func appendMethod(b []byte, method string) []byte {
+	switch method {
+	case "GET":
+		return append(b, `,"method":"GET"`...)
+	case "POST":
+		return append(b, `,"method":"POST"`...)
+	}
+	return appendString(b, `,"method":"`, method)
+}
+
 func appendProtocol(b []byte, protocol string) []byte {
 	switch protocol {
 	case "HTTP/1.1":
