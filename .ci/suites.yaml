@@ -1,56 +1,423 @@
-# The test suites, and the changes that need them. `make gate`, `make check-changed` and `make suites` read
-# this file.
+# The test suites, their commands, and the changes that need them. `make suite NAME=...` runs one suite.
+# `make suites`, `make gate`, `make check`, `make soak` and `make check-changed` also read this file.
 
-# Each suite is a make target. The gate runs its short form, unless not_in_gate gives a reason.
+# Bash runs these definitions before the commands of each suite, in the root of the repository, and stops at
+# the first command that fails. The environment has the variables of make's command line, such as SHORT, and
+# PROGRAM and ALL_PLATFORMS from the Makefile.
+definitions: |
+  LAST_RELEASE=${LAST_RELEASE:-eed4144d}
+  e2e=./cmd/quorate/e2e
+
+  # Most check-* suites have directories. Those that share the helpers of a package are selected by name.
+  alerts='^TestCheckAlerts'
+  dns_01='^TestCheckDNS01'
+  keepalived='^TestCheckLatencyAgainstKeepalived'
+  latency='^TestCheckLatency'
+  protocols='^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)'
+  tomcat='^TestCheckTomcat$'
+
+  # if_short prints its first argument in the short form, and its second in the full form.
+  if_short() {
+    if [ "$SHORT" ]; then echo "$1"; else echo "$2"; fi
+  }
+
+  # isolated runs a command in a new network namespace. Thousands of connections per second would fill the
+  # host's connection tracking table, and the kernel would then drop packets.
+  isolated() {
+    unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$@"
+  }
+
+  # gotest runs tests with the binary of `make build`, unless QUORATE_BINARY names another. The variable
+  # "through" can name a command that starts them, such as isolated.
+  through=
+  gotest() {
+    $through env QUORATE_BINARY="${QUORATE_BINARY:-$PWD/$PROGRAM}" go run ./test/gotest -vet=off -p 1 "$@"
+  }
+
+  # check runs TestCheck tests. A suite calls it once, so that a failure does not hide the tests after it.
+  check() {
+    gotest -tags check -count=1 -timeout 45m -parallel 4 -v ${SHORT:+-short} "$@"
+  }
+
+  # soak runs TestSoak tests.
+  soak() {
+    gotest -tags soak -count=1 -timeout 90m -v "$@"
+  }
+
+  # check_platforms runs tests on Linux, which start the other platforms' binaries through Wine and qemu.
+  check_platforms() {
+    QUORATE_WINDOWS_BINARY=$PWD/bin/quorate-wine.exe QUORATE_S390X_BINARY=$PWD/bin/quorate-s390x \
+      through='.ci/wine env GOOS=linux' check $e2e/platforms "$@"
+  }
+
+  # score_events runs the events of the scorecard that its argument selects, or all if it is empty.
+  score_events() {
+    QUORATE_EVENTS=$1 QUORATE_CANDIDATE=$CANDIDATE QUORATE_RELEASES=$RELEASES QUORATE_AT_ONCE=$AT_ONCE \
+      check -timeout 90m $e2e/scorecard ${PUBLISH:+-rewrite}
+  }
+
+# The gate runs the short form of each suite, unless not_in_gate gives a reason.
 #
 # Suites start in this order, and run at the same time while the sum of their cores fits the host. That
 # number is the CPU time of the short form divided by its duration, both of which the gate prints. A suite
 # that measures time runs alone. With takes_packages, `make check-changed` gives it the changed packages.
 suites:
-  - {name: lint, cores: 2}
-  - {name: check-interop, cores: 1}
-  - {name: check-cluster, cores: 1.2}
-  - {name: check-sites, cores: 0.5}
-  - {name: check-agent, cores: 0.7}
-  - {name: check-grpc, cores: 1.2}
-  - {name: check-bystanders, cores: 0.5}
-  - {name: check-console, cores: 1}
-  - {name: check-api, cores: 0.7}
-  - {name: check-packaging, cores: 1.3}
-  - {name: check-protocols, cores: 1}
-  - {name: check-scale, cores: 1.2}
-  - {name: check-tomcat, cores: 0.8}
-  - {name: smoke, cores: 1.6}
-  - {name: every-fault, cores: 1.4}
-  - {name: soak-faults, cores: 1}
-  - {name: soak-tests, cores: 1}
-  - {name: soak-race, cores: 1.2}
-  - {name: test-docs, cores: 1.2}
-  - {name: self-test, cores: 1.7}
-  - {name: cost, cores: 1.8}
-  - {name: check-alerts, cores: 2}
-  - {name: check-deployments, cores: 2}
-  - {name: check-386, cores: 2}
-  - {name: compile, cores: 2}
-  - {name: fuzz, cores: 2, takes_packages: true}
-  - {name: soak-sim, cores: 2}
-  - {name: soak-random, cores: 2}
-  - {name: test-race, cores: 2, takes_packages: true}
-  - {name: test, cores: 1.8}
-  - {name: test-e2e, cores: 1.8}
-  - {name: check-zones, cores: 0.5}
-  - {name: check-acme, cores: 0.3}
-  - {name: check-dns-01, cores: 0.5}
-  - {name: check-latency, alone: true}
-  - {name: check-floating-ips, alone: true}
-  - {name: scorecard, alone: true}
+  - name: lint
+    description: Run gofmt, go vet, go fix, staticcheck and actionlint
+    cores: 2
+    run: make lint
 
-  - {name: check-shared-faults, alone: true, not_in_gate: is a part of the scorecard}
-  - {name: check-growth, alone: true, not_in_gate: is a benchmark}
-  - {name: check-older-servers, alone: true, not_in_gate: needs JDKs from conda-forge}
-  - {name: check-kubernetes, alone: true, not_in_gate: needs Kubernetes}
-  - {name: check-windows, alone: true, not_in_gate: needs Wine}
-  - {name: check-mixed-platforms, alone: true, not_in_gate: needs Wine and qemu}
+  - name: check-interop
+    description: Test with real Tomcat, WildFly, httpd, mod_jk, oauth2-proxy, Keycloak and Gitea
+    cores: 1
+    run: |
+      make build
+      .ci/install check
+      check -timeout 90m -run '^TestCheck' -skip "$protocols|$latency|$alerts|$tomcat" $e2e/interop ./proxy ./proxy/corpus
+
+  - name: check-cluster
+    description: Test upgrades, network and disk faults, the history, balancing, memory and allocations
+    cores: 1.2
+    run: |
+      make build
+      .ci/install check
+      check -p 2 -run '^TestCheck' -skip "$latency" $e2e/{faults,upgrades,history,footprint,load} ./raftnode
+
+  - name: check-sites
+    description: Test partitions between two sites with real Tomcat and WildFly, for CUTS (10s,45s,7m) (needs root)
+    cores: 0.5
+    run: |
+      make build
+      .ci/install sites
+      QUORATE_CUTS=$CUTS check $e2e/sites ./test/sitenet
+
+  - name: check-agent
+    description: Test the agent with Spring Boot, Quarkus and Express
+    cores: 0.7
+    run: |
+      make build
+      .ci/install check
+      check -parallel 3 -run '^TestCheck' -skip "$latency" $e2e/agent
+
+  - name: check-grpc
+    description: Test gRPC with grpc-java, grpcio and grpcurl, and HTTP/2 to Tomcat and WildFly (needs root)
+    cores: 1.2
+    run: |
+      make build
+      .ci/install grpc
+      check -parallel 2 $e2e/grpc
+
+  - name: check-bystanders
+    description: Test that unusual requests and responses harm no other user, with Tomcat, WildFly and grpc-java
+    cores: 0.5
+    run: |
+      make build
+      .ci/install java
+      check $e2e/bystanders
+
+  - name: check-console
+    description: Test the web console and the affinity cookie in Chromium
+    cores: 1
+    run: |
+      make build
+      .ci/install check
+      check -run '^TestCheck' $e2e/console
+
+  - name: check-api
+    description: Test the OpenAPI description with a validator, schemathesis and a generated Python client (needs root)
+    cores: 0.7
+    run: |
+      make build
+      .ci/install api
+      check -run '^TestCheck' $e2e/openapi
+
+  - name: check-packaging
+    description: Test containers, Debian and RPM packages, systemd units and the dashboard
+    cores: 1.3
+    run: |
+      make build
+      .ci/install check
+      check -timeout 90m -skip "$alerts" $e2e/packaging
+
+  - name: check-protocols
+    description: Test with h2spec, HTTP/2 clients, access log parsers and a million rate-limited clients
+    cores: 1
+    run: |
+      make build
+      .ci/install check
+      check -run "$protocols" ./proxy
+
+  - name: check-scale
+    description: Count the work per worker and per rule in a small and a large cluster (needs root)
+    cores: 1.2
+    run: through=isolated check $e2e/scale
+
+  - name: check-tomcat
+    description: Test registration, sticky sessions and failover with one real Tomcat
+    cores: 0.8
+    run: |
+      make build
+      .ci/install java
+      check -run "$tomcat" $e2e/interop
+
+  - name: smoke
+    description: Run jepsen-lite fault injection for about four minutes
+    cores: 1.6
+    run: |
+      make build
+      go build -o bin/jepsen-lite ./jepsen-lite
+      # An inconclusive run, as on an overloaded host, exits with 2 and is repeated. `go run` would hide that code.
+      for attempt in 1 2 3; do
+        status=0
+        bin/jepsen-lite smoke --program $PROGRAM || status=$?
+        [ $status = 2 ] || break
+      done
+      exit $status
+
+  - name: every-fault
+    description: Run jepsen-lite until it has injected each type of fault, and then with the last release
+    cores: 1.4
+    run: |
+      make build
+      # The short form injects two of the faults that smoke omits.
+      go run ./jepsen-lite run --features all ${SHORT:+--faults swap-sites,restart-in-cut-site --for 40s} --program $PROGRAM
+      go run ./jepsen-lite run --old $LAST_RELEASE --faults other-version --for 30s --program $PROGRAM
+
+  - name: soak-faults
+    description: Run jepsen-lite fault injection three times for FAULT_TIME (20m)
+    cores: 1
+    run: |
+      make build
+      duration=${FAULT_TIME:-$(if_short '20s --faults kill-leader,freeze' 20m)}
+      status=0
+      for piece in $(if_short 1 '1 2 3'); do
+        go run ./jepsen-lite run --for $duration --program $PROGRAM || status=1
+      done
+      exit $status
+
+  - name: soak-tests
+    description: Run the long tests (needs an idle host)
+    cores: 1
+    run: |
+      make build
+      .ci/install check
+      # Most long tests repeat a scenario of another suite at a larger size. The short form has two of the others.
+      if [ "$SHORT" ]; then
+        soak -run '^TestSoak(DeadVoter|RunDetects)' ./jepsen-lite ./jepsen-lite/sim
+      else
+        soak -run '^TestSoak' $e2e/... ./proxy ./raftnode/... ./jepsen-lite/...
+      fi
+
+  - name: soak-race
+    description: Run the end-to-end tests with the race detector
+    cores: 1.2
+    run: make test-e2e RACE=1 ${SHORT:+"PACKAGES=-run TestRollingRestartLoses $e2e/faults"}
+
+  - name: test-docs
+    description: Compare the manual with the code, check its links, and follow its tutorials and guides
+    cores: 1.2
+    run: make test-docs
+
+  - name: self-test
+    description: Check that jepsen-lite finds each of its planted bugs
+    cores: 1.7
+    run: go run ./jepsen-lite self-test ${SHORT:+--bug uncommitted-ack,map-order,lagging-info,two-clusters,post-again}
+
+  - name: cost
+    description: Compare the instructions per request with the last release; COST passes flags to cmd/bench
+    cores: 1.8
+    run: |
+      .ci/install cost
+      go run ./cmd/bench -cost $LAST_RELEASE ${SHORT:+-short} $COST
+
+  - name: check-alerts
+    description: Evaluate the shipped alerts on a table of traffic patterns, in virtual time
+    cores: 2
+    run: |
+      make build
+      .ci/install alerts
+      check -run "$alerts" ./proxy $e2e/packaging
+
+  - name: check-deployments
+    description: Run every combination of deployment method, version and conditions, and 20,000 random companies
+    cores: 2
+    run: |
+      make build
+      GOGC=800 check -run '^TestCheck' ./test/deploymatrix ./test/company
+
+  - name: check-386
+    description: Run the short tests as 32-bit code, and a cluster of 32-bit and 64-bit replicas (needs an amd64 kernel)
+    cores: 2
+    run: |
+      make build
+      GOARCH=386 go test -vet=off -short ${PACKAGES:-$(if_short './fsm ./raftnode ./proxy/wire' ./...)}
+      GOARCH=386 go build -o bin/quorate-386 ./cmd/quorate
+      QUORATE_386_BINARY=$PWD/bin/quorate-386 check -run '^TestMixedWordSizes' $e2e/platforms
+
+  - name: compile
+    description: Run go vet on the code and tests for every platform, or for those in TARGETS
+    cores: 2
+    run: |
+      for target in ${TARGETS:-$(if_short 'windows/amd64 darwin/arm64' "$ALL_PLATFORMS")}; do
+        case $target in
+          linux/*) tags=e2e,check,soak,pages ;;
+          *) tags=e2e ;;
+        esac
+        # go vet needs only the types of the packages that it compiles, so they are not optimized.
+        GOOS=${target%/*} GOARCH=${target#*/} go vet -gcflags='all=-N -l -dwarf=false' -tags $tags ./...
+      done
+
+  - name: fuzz
+    description: Run each fuzz target for FUZZTIME (10s); PACKAGES selects directories
+    cores: 2
+    takes_packages: true
+    run: nice -n 19 .ci/fuzz ${FUZZTIME:-$(if_short 2s 10s)} ${PACKAGES:-${SHORT:+mcmp proxy/http1}}
+
+  - name: soak-sim
+    description: Run the simulator with SEEDS (2000) random seeds
+    cores: 2
+    run: go run ./jepsen-lite sim --seeds ${SEEDS:-$(if_short 10 2000)}
+
+  - name: soak-random
+    description: Run the short tests three times with random seeds
+    cores: 2
+    run: RAPID_SEED=0 go test -vet=off -short $(if_short '-count=1 ./fsm ./mcmp ./proxy/route' '-count=3 ./...')
+
+  - name: test-race
+    description: Run the tests of all concurrent packages, or of PACKAGES, with the race detector
+    cores: 2
+    takes_packages: true
+    run: |
+      if [ "$PACKAGES" ]; then
+        make test RACE=1
+      elif [ "$SHORT" ]; then
+        components='./proxy ./proxy/wire ./proxy/http2 ./proxy/pool ./proxy/health ./raftnode ./mcmp ./gossip ./admin'
+        make test RACE=1 PACKAGES="-short $components ./cmd/quorate/app/server"
+      else
+        # fsm and config start no goroutines, and repocheck and suites mostly read files.
+        concurrent=$(go list ./... | grep -vE '/(fsm|config|repocheck|suites)(/|$)' | tr '\n' ' ')
+        make test RACE=1 PACKAGES="$concurrent"
+        make test-e2e RACE=1 PACKAGES=./cmd/quorate/app/tls/autotls
+      fi
+
+  - name: test
+    description: Run the package tests and the main end-to-end tests
+    cores: 1.8
+    run: make test
+
+  - name: test-e2e
+    description: Run the other end-to-end tests and those of the development tools
+    cores: 1.8
+    run: make test-e2e
+
+  - name: check-zones
+    description: Test locality and site maintenance, and compare partitions of CUTS (10s,7m) with httpd (needs root)
+    cores: 0.5
+    run: |
+      make build
+      .ci/install zones
+      QUORATE_CUTS=$CUTS check -parallel 2 $e2e/zones
+
+  - name: check-acme
+    description: Renew 60-second certificates for ten minutes while leaders are killed
+    cores: 0.3
+    run: |
+      make build
+      check -run '^TestCheck' -skip "$dns_01" $e2e/acme
+
+  - name: check-dns-01
+    description: Obtain wildcard certificates with Pebble and BIND, by both providers and under faults (needs root)
+    cores: 0.5
+    run: |
+      make build
+      .ci/install dns
+      go mod download
+      through=isolated check -run "$dns_01" $e2e/acme
+
+  - name: check-latency
+    description: Test every limit on real time, such as failovers and the delay that others cause (needs root)
+    alone: true
+    run: |
+      make build
+      .ci/install check
+      check -run "$latency" -skip "$keepalived" $e2e/{load,faults,floatingips,agent} ./proxy ./raftnode
+
+  - name: check-floating-ips
+    description: Compare floating IPs with keepalived under faults, RUNS (2) times (needs root)
+    alone: true
+    run: |
+      make build
+      .ci/install front-ends
+      QUORATE_RUNS=$RUNS check -parallel 8 -run "$keepalived|^TestCheck(FloatingIP|HAProxy)" $e2e/floatingips
+
+  - name: scorecard
+    description: Compare ordinary events with the last two releases and HAProxy; EVENTS='dns' selects some (needs root)
+    alone: true
+    run: |
+      make build
+      .ci/install scorecard
+      score_events "$EVENTS"
+
+  - name: check-shared-faults
+    description: Run the scorecard's DNS, database, storage and link failures; FAULTS='dns' selects some (needs root)
+    alone: true
+    not_in_gate: is a part of the scorecard
+    run: |
+      make build
+      .ci/install scorecard
+      shared='^(dns|database|threads|storage|link)- ^one-(killed|failing|paused) new-address'
+      score_events "${EVENTS:-${FAULTS:-$shared}}"
+
+  - name: check-growth
+    description: Measure the commands, API routes and console pages in a usual cluster and in larger ones
+    alone: true
+    not_in_gate: is a benchmark
+    run: |
+      make build
+      check $e2e/growth
+
+  - name: check-older-servers
+    description: Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 and 10 (needs micromamba)
+    alone: true
+    not_in_gate: needs JDKs from conda-forge
+    run: |
+      make build
+      .ci/install older-servers
+      check -parallel 2 $e2e/olderservers
+
+  - name: check-kubernetes
+    description: Test the Helm chart on a disposable Kubernetes node (needs root and micromamba)
+    alone: true
+    not_in_gate: needs Kubernetes
+    run: |
+      make build
+      .ci/install java
+      .ci/install kubernetes
+      $e2e/agent/testdata/shop-root.sh bin/shop-root
+      SHOP_ROOT=$PWD/bin/shop-root check -exec "$PWD/deploy/helmtest/node.sh run" ./deploy/helmtest
+
+  - name: check-windows
+    description: Run the short tests, a cluster and the service under Wine
+    alone: true
+    not_in_gate: needs Wine
+    run: |
+      make build
+      .ci/install emulators
+      .ci/wine go build -o bin/quorate-wine.exe ./cmd/quorate
+      .ci/wine go test -short ${PACKAGES:-./...}
+      .ci/wine go test -run '^TestFileCompaction' ./raftnode/internal/logstore
+      check_platforms -run '^TestWindows'
+
+  - name: check-mixed-platforms
+    description: Test one cluster of Linux, Windows under Wine and s390x under qemu
+    alone: true
+    not_in_gate: needs Wine and qemu
+    run: |
+      make build
+      .ci/install emulators
+      .ci/wine go build -o bin/quorate-wine.exe ./cmd/quorate
+      GOARCH=s390x go build -o bin/quorate-s390x ./cmd/quorate
+      check_platforms -run '^TestMixedPlatforms'
 
 # A change needs the suites of every entry that matches one of its files. A path matches a file, or
 # everything in a directory. * matches a part of a name, and a leading **/ any number of directories.

@@ -19,7 +19,7 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
-      - run: make compile
+      - run: make suite NAME=compile
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
   full:

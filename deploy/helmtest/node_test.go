@@ -1,7 +1,8 @@
 //go:build check
 
-// Package helmtest tests the Helm chart on a real Kubernetes node. `make check-kubernetes` runs the
-// test binary inside the namespaces that node.sh creates.
+// Package helmtest tests the Helm chart on a real Kubernetes node.
+// `make suite NAME=check-kubernetes` runs the test binary inside the namespaces that node.sh
+// creates.
 package helmtest
 
 import (
@@ -91,7 +92,7 @@ func underLoad(t *testing.T, request loadgen.Request, name string, step func(*te
 // useNamespace switches to a new namespace that enforces the restricted Pod Security Standard.
 func useNamespace(t *testing.T, name string) {
 	if os.Getenv("QUORATE_TEST_NODE") == "" {
-		t.Skip("run `make check-kubernetes`, which starts a disposable node")
+		t.Skip("run `make suite NAME=check-kubernetes`, which starts a disposable node")
 	}
 	run(t, "kubectl create namespace %s", name)
 	run(t, "kubectl label namespace %s pod-security.kubernetes.io/enforce=restricted", name)

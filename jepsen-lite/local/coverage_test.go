@@ -20,7 +20,7 @@ import (
 var settingExceptions = map[string]string{
 	"voters":                     "only the fault more-voters may change it, because it needs more replicas",
 	"floating_ips":               "real addresses need root; the simulation covers them",
-	"acme":                       "it needs a CA; make check-acme covers it",
+	"acme":                       "it needs a CA; make suite NAME=check-acme covers it",
 	"rules.auth":                 "it depends on local files or another service, not on the workers",
 	"rules.root":                 "static files depend on local directories, not on the workers",
 	"rules.request_header_files": "it depends on local files, not on the workers",

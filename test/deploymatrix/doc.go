@@ -10,6 +10,6 @@
 // two runs of one scenario differ in detail.
 //
 //	go test ./test/deploymatrix                      # each method with each version, once
-//	make check-deployments                                        # every combination
+//	make suite NAME=check-deployments                             # every combination
 //	go test ./test/deploymatrix -v -only 'roll/hangs/100' -samples 48 -seed 7
 package deploymatrix

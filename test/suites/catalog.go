@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path"
 	"slices"
@@ -15,12 +16,15 @@ const catalogFile = ".ci/suites.yaml"
 
 // A catalog lists the suites, and the changes that need them.
 type catalog struct {
-	Suites  []suite
-	Changes []rule
+	Definitions string // Bash code that precedes the commands of each suite
+	Suites      []suite
+	Changes     []rule
 }
 
 type suite struct {
 	Name          string
+	Description   string
+	Run           string  // Bash commands
 	Cores         float64 // the average use of its short form
 	Alone         bool    // it needs an idle host
 	NotInGate     string  `yaml:"not_in_gate"` // the reason
@@ -62,6 +66,9 @@ func (c *catalog) validate() error {
 		if s.Cores <= 0 && !s.Alone {
 			return fmt.Errorf("%s needs a positive number of cores, or alone: true", s.Name)
 		}
+		if s.Description == "" || s.Run == "" {
+			return fmt.Errorf("%s needs a description, and commands to run", s.Name)
+		}
 	}
 	for _, r := range c.Changes {
 		for _, name := range r.Suites {
@@ -73,8 +80,29 @@ func (c *catalog) validate() error {
 	return nil
 }
 
+func (c *catalog) findSuite(name string) (suite, bool) {
+	for _, s := range c.Suites {
+		if s.Name == name {
+			return s, true
+		}
+	}
+	return suite{}, false
+}
+
 func (c *catalog) hasSuite(name string) bool {
-	return slices.ContainsFunc(c.Suites, func(s suite) bool { return s.Name == name })
+	_, found := c.findSuite(name)
+	return found
+}
+
+// script returns the Bash script of a suite, which prints each command before it runs it.
+func (c *catalog) script(s suite) string {
+	return c.Definitions + "\nset -x\n" + s.Run
+}
+
+func (c *catalog) printDescriptions(out io.Writer) {
+	for _, s := range c.Suites {
+		fmt.Fprintf(out, "%-22s %s\n", s.Name, s.Description)
+	}
 }
 
 // choose returns the named suites in the order of the catalog, or the default ones if there are no

@@ -113,6 +113,7 @@ func TestMatchPath(t *testing.T) {
 func TestMistakesInTheCatalogAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		"suites: [{name: a}]":                     "a needs a positive number of cores",
+		"suites: [{name: a, cores: 1}]":           "a needs a description, and commands",
 		"suites: [{name: a, core: 1}]":            "field core not found",
 		"changes: [{subject: MCMP, suites: [b]}]": `"MCMP" names b`,
 	} {

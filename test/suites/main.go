@@ -1,13 +1,14 @@
-// Command suites selects, runs and records the test suites that .ci/suites.yaml describes. Each
-// suite is a make target. The command works in the root of the repository, and make calls it:
+// Command suites selects, runs and records the test suites that .ci/suites.yaml describes. It
+// works in the root of the repository, and make calls it:
 //
+//	suites run SUITE           make suite          runs the commands of one suite
 //	suites gate [SUITE...]     make gate           runs the short forms, and resumes an earlier run
 //	suites check [SUITE...]    make check          runs the full forms
 //	suites soak [SUITE...]     make soak           runs the full forms of the soak-* suites
 //	suites changed [COMMIT]    make check-changed  runs the suites that a change needs
 //	suites needed [COMMIT]                         only lists them
-//	suites list                make suites         lists the latest successful runs
-//	suites record SUITE UNIX-TIME VERSION          ends the recipe of each suite
+//	suites list                make suites         lists the suites and their latest successful runs
+//	suites record SUITE UNIX-TIME VERSION          ends the recipe of a target such as test
 package main
 
 import (
@@ -16,8 +17,10 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func main() {
@@ -32,15 +35,11 @@ func main() {
 
 func dispatch(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return errors.New("usage: suites gate|check|soak|changed|needed|list|record")
+		return errors.New("usage: suites run|gate|check|soak|changed|needed|list|record")
 	}
 	command, args := args[0], args[1:]
 	if command == "record" {
-		// The suite has passed, which a missing record must not hide.
-		if err := recordRun(args); err != nil {
-			fmt.Println("make suites will not show this run:", err)
-		}
-		return nil
+		return recordTarget(args)
 	}
 
 	c, err := readCatalog(catalogFile)
@@ -48,7 +47,11 @@ func dispatch(ctx context.Context, args []string) error {
 		return err
 	}
 	switch command {
+	case "run":
+		return runNamed(ctx, c, strings.Join(args, " "))
 	case "list":
+		c.printDescriptions(os.Stdout)
+		fmt.Println()
 		return printLatestRuns(os.Stdout, c.Suites)
 	case "gate":
 		return runGate(ctx, c, args)
@@ -64,11 +67,46 @@ func dispatch(ctx context.Context, args []string) error {
 			err = runChanged(ctx, suites)
 		}
 		for _, s := range leftOut {
-			fmt.Printf("Run make %s yourself: it %s.\n", s.Name, s.NotInGate)
+			fmt.Printf("Run make suite NAME=%s yourself: it %s.\n", s.Name, s.NotInGate)
 		}
 		return err
 	}
 	return fmt.Errorf("unknown command %q", command)
+}
+
+// runNamed runs the commands of one suite, and records that they have passed.
+func runNamed(ctx context.Context, c *catalog, name string) error {
+	if name == "" {
+		return errors.New("name a suite, as in make suite NAME=smoke: make suites lists them")
+	}
+	s, found := c.findSuite(name)
+	if !found {
+		return fmt.Errorf("%s is not a suite: make suites lists them", name)
+	}
+	began := time.Now()
+	tested, _ := currentVersion() // without Git, recordRun explains why there is no record
+	cmd := newCommand(ctx, "bash", "-e", "-c", c.script(s), s.Name)
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	err := cmd.Run()
+	if err != nil {
+		return fmt.Errorf("the suite %s has failed: %w", s.Name, err)
+	}
+	recordRun(s.Name, began, tested)
+	return nil
+}
+
+// recordTarget records the run of a make target, given its name, and the time and version at its
+// start. Outside a Git clone, the version is missing.
+func recordTarget(args []string) error {
+	if len(args) < 2 {
+		return errors.New("usage: suites record SUITE UNIX-TIME VERSION")
+	}
+	began, err := strconv.ParseInt(args[1], 10, 64)
+	if err != nil {
+		return err
+	}
+	recordRun(args[0], time.Unix(began, 0), version(strings.Join(args[2:], "")))
+	return nil
 }
 
 // runChanged runs the suites that a change needs.

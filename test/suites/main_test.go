@@ -23,29 +23,40 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// sampleMakefile has suites that append their names and forms to bin/ran. Git ignores bin.
+// sampleMakefile has the target last, which is also a suite, like test in the real Makefile.
 const sampleMakefile = `
-first last windows soak-long:
+suite:
+	@$(SUITES) run '$(NAME)'
+last:
 	echo $@$(if $(SHORT),,-full) $(PACKAGES) >>bin/ran
-	$(RECORD)
-flaky:
-	echo $@ >>bin/ran
-	test -e bin/repaired || { echo '--- FAIL: TestFlaky'; false; }
-	$(RECORD)
-edits:
-	echo $@ >>bin/ran
-	echo more >>source
 	$(RECORD)
 `
 
+// sampleCatalog has suites that append their names and forms to bin/ran. Git ignores bin.
 const sampleCatalog = `
+definitions: |
+  note() {
+    if [ "$SHORT" ]; then echo $1 $PACKAGES; else echo $1-full $PACKAGES; fi >>bin/ran
+  }
 suites:
-  - {name: first, alone: true}
-  - {name: flaky, alone: true}
-  - {name: last, alone: true, takes_packages: true}
-  - {name: soak-long, alone: true}
-  - {name: windows, alone: true, not_in_gate: needs Wine}
-  - {name: edits, alone: true, not_in_gate: edits a file}
+  - {name: first, description: Pass at once, alone: true, run: note first}
+  - name: flaky
+    description: Fail until it is repaired
+    alone: true
+    run: |
+      echo flaky >>bin/ran
+      test -e bin/repaired || { echo '--- FAIL: TestFlaky'; false; }
+      echo This command must not hide the failure.
+  - {name: last, description: Make a target, alone: true, takes_packages: true, run: make last}
+  - {name: soak-long, description: Soak, alone: true, run: note soak-long}
+  - {name: windows, description: Use Wine, alone: true, not_in_gate: needs Wine, run: note windows}
+  - name: edits
+    description: Edit a file
+    alone: true
+    not_in_gate: edits a file
+    run: |
+      echo edits >>bin/ran
+      echo more >>source
 changes:
   - {subject: The source, paths: [source, parser], suites: [last, windows]}
   - {subject: A guide, paths: ['**/*.txt'], suites: [first]}
@@ -67,7 +78,7 @@ func newClone(t *testing.T) *clone {
 	c := &clone{t: t, dir: t.TempDir()}
 	c.env = []string{"PATH=" + os.Getenv("PATH"), "XDG_CACHE_HOME=" + t.TempDir(), runMain + "=1"}
 
-	// The samples record their runs with the line of the real Makefile.
+	// The sample target records its runs with the line of the real Makefile.
 	makefile, err := os.ReadFile(filepath.Join(root, "Makefile"))
 	if err != nil {
 		t.Fatal(err)
@@ -135,6 +146,13 @@ func (c *clone) want(line string, passes bool, made string, patterns ...string) 
 	}
 }
 
+func TestSuiteNeedsAKnownName(t *testing.T) {
+	c := newClone(t)
+	c.want("make suite", false, "", `name a suite`)
+	c.want("make suite NAME=frist", false, "", `frist is not a suite`)
+	c.want("suites list", true, "", `first +Pass at once\n`)
+}
+
 func TestGateContinuesAfterAFailureAndResumes(t *testing.T) {
 	c := newClone(t)
 	c.want("suites gate", false, "first flaky last soak-long",
@@ -192,7 +210,7 @@ func TestGateStartsAgainAfterAChange(t *testing.T) {
 
 func TestGateAcceptsAFullRunButNoPartialOne(t *testing.T) {
 	c := newClone(t)
-	c.want("make first PACKAGES=./fsm", true, "first-full ./fsm")
+	c.want("make suite NAME=first PACKAGES=./fsm", true, "first-full ./fsm")
 	c.want("GOFLAGS=-short suites gate first", true, "first", `does not count for a release, because GOFLAGS is set`)
 	c.want("QUORATE_BINARY=/usr/bin/quorate suites gate first", true, "first")
 	c.want("suites gate first", true, "first")
@@ -203,7 +221,8 @@ func TestGateAcceptsAFullRunButNoPartialOne(t *testing.T) {
 
 func TestFlagsOfMakeCannotPassASuite(t *testing.T) {
 	c := newClone(t)
-	c.want("make --ignore-errors flaky", true, "flaky", `will not show this run`)
+	c.want("make --ignore-errors suite NAME=flaky", true, "flaky", `the suite flaky has failed`)
+	c.want("make --ignore-errors last", true, "last-full", `will not show this run`)
 	for _, flags := range []string{"i", "n", "--touch"} {
 		c.want("MAKEFLAGS="+flags+" suites gate flaky", false, "flaky")
 	}
@@ -233,9 +252,10 @@ func TestCheckAndSoakRunTheFullForms(t *testing.T) {
 func TestListShowsWhereEachFormLastPassed(t *testing.T) {
 	c := newClone(t)
 	earlier := c.commit()
-	c.want("make first", true, "first-full")
+	c.want("make suite NAME=first", true, "first-full")
 	later := c.commit()
-	c.want("make first flaky SHORT=1", false, "first flaky")
+	c.want("make suite NAME=first SHORT=1", true, "first")
+	c.want("make suite NAME=flaky SHORT=1", false, "flaky")
 	c.want("suites list", true, "", `first +0:\d\d +`+later+` on \S+ +0:\d\d +`+earlier+` on `, `flaky +- +never +- +never`)
 }
 
@@ -252,7 +272,7 @@ func TestChangedRunsWhatTheDifferenceNeeds(t *testing.T) {
 	guide := c.commit()
 	c.git("mv", "source", "source.txt")
 	c.commit()
-	c.want("suites changed", true, "first last", `A guide: docs/with space.txt and 1 more`, `Run make windows yourself: it needs Wine.\n$`)
+	c.want("suites changed", true, "first last", `A guide: docs/with space.txt and 1 more`, `Run make suite NAME=windows yourself: it needs Wine.\n$`)
 	c.want("suites changed "+guide, true, "first last", `A guide: source.txt\n`, `last +The source: source\n`)
 	c.want("suites changed no-such-commit", false, "", `SINCE=no-such-commit`)
 	c.git("branch", "-D", "main")

@@ -20,7 +20,7 @@ const root = "../.."
 // Every test behind a build tag belongs to the full form of some suite.
 func TestSuitesSelectEveryTaggedTest(t *testing.T) {
 	var commands [][]string
-	for _, m := range regexp.MustCompile(`\bgo ?test (.*)`).FindAllStringSubmatch(dryRun(t), -1) {
+	for _, m := range regexp.MustCompile(`(?:\bgo |/go)test (.*)`).FindAllStringSubmatch(dryRun(t), -1) {
 		commands = append(commands, strings.Fields(strings.ReplaceAll(m[1], "'", "")))
 	}
 	tests := taggedTests(t)
@@ -34,17 +34,14 @@ func TestSuitesSelectEveryTaggedTest(t *testing.T) {
 	}
 }
 
-func TestMakefileAndCatalogHaveTheSameSuites(t *testing.T) {
-	c := readRealCatalog(t)
-	recipes := dryRun(t)
-	for _, s := range c.Suites {
-		if !strings.Contains(recipes, "\nrecord "+s.Name+"\n") {
-			t.Errorf("the recipe of %s must end with $(RECORD)", s.Name)
-		}
+func TestHelpFitsOnOneScreen(t *testing.T) {
+	lines := slices.Collect(strings.Lines(runMake(t, "help")))
+	if len(lines) < 10 || len(lines) > 30 {
+		t.Errorf("make help prints %d lines, want 10 to 30", len(lines))
 	}
-	for _, m := range regexp.MustCompile(`(?m)^((?:check|soak)-[a-z0-9-]+):`).FindAllStringSubmatch(readFile(t, "Makefile"), -1) {
-		if target := m[1]; target != "check-changed" && !c.hasSuite(target) {
-			t.Errorf("add %s to %s", target, catalogFile)
+	for _, line := range lines {
+		if len(strings.TrimSpace(line)) > 120 {
+			t.Errorf("this line has more than 120 columns: %s", line)
 		}
 	}
 }
@@ -52,8 +49,8 @@ func TestMakefileAndCatalogHaveTheSameSuites(t *testing.T) {
 func TestWorkflowRunsTheFullFormOfEverySuiteInTheGate(t *testing.T) {
 	workflow, ci := readFile(t, ".github/workflows/scheduled.yml"), readFile(t, ".ci/run")
 	for _, s := range readRealCatalog(t).Suites {
-		isRun := strings.Contains(workflow, "- "+s.Name+"\n") || strings.Contains(ci, "step make "+s.Name+"\n")
-		if s.isInGate() && !isRun {
+		isStep := strings.Contains(ci, "step make "+s.Name+"\n") || strings.Contains(ci, "step make suite NAME="+s.Name+"\n")
+		if s.isInGate() && !isStep && !strings.Contains(workflow, "- "+s.Name+"\n") {
 			t.Errorf("scheduled.yml has no job for %s", s.Name)
 		}
 	}
@@ -68,16 +65,42 @@ func readFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-// dryRun returns the commands that make would run for all suites.
+// dryRun returns the commands of the full forms of all suites.
 func dryRun(t *testing.T) string {
 	t.Helper()
 	testenv.SkipUnlessLinux(t, "the slow suites")
-	readFile(t, "Makefile") // makes go test's cache depend on it
-	// Even a dry run executes the lines with $(MAKE), so they must need neither Go nor another make.
-	cmd := exec.Command("make", "--dry-run", "MAKE=true", "CONCURRENT=", "RECORD=record $@")
-	for _, s := range readRealCatalog(t).Suites {
-		cmd.Args = append(cmd.Args, s.Name)
+	c := readRealCatalog(t)
+	var commands strings.Builder
+	for _, s := range c.Suites {
+		if s.Run == "make "+s.Name {
+			commands.WriteString(strings.ReplaceAll(runMake(t, "--dry-run", s.Name), "\\\n", ""))
+		} else {
+			commands.WriteString(traceScript(t, c.script(s)))
+		}
 	}
+	return commands.String()
+}
+
+// traceScript returns the commands that a suite's script prints. It runs none of them, because the
+// working directory and the PATH are empty. Bash continues after each command that it cannot find.
+func traceScript(t *testing.T, script string) string {
+	t.Helper()
+	empty := t.TempDir()
+	cmd := exec.Command("bash", "--norc", "-c", script)
+	cmd.Dir, cmd.Env = empty, []string{"PATH=" + empty}
+	out, err := cmd.CombinedOutput()
+	if len(out) == 0 || strings.Contains(string(out), "syntax error") {
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+	return string(out)
+}
+
+// runMake runs the real Makefile, and returns the output.
+func runMake(t *testing.T, args ...string) string {
+	t.Helper()
+	testenv.SkipUnlessLinux(t, "the slow suites")
+	readFile(t, "Makefile") // makes go test's cache depend on it
+	cmd := exec.Command("make", args...)
 	cmd.Dir, cmd.Env = root, []string{"PATH=" + os.Getenv("PATH")} // without the variables of a make that runs this test
 	out, err := cmd.CombinedOutput()
 	if err != nil {

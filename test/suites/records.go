@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -34,7 +33,7 @@ type version string
 const dirty = "-dirty"
 
 // currentVersion is the version of the working tree. The Makefile's RECORD computes it in the same
-// way at the start of a suite.
+// way at the start of a target.
 func currentVersion() (version, error) {
 	commit, err := git("rev-parse", "--short=8", "HEAD")
 	if err != nil {
@@ -93,7 +92,14 @@ var ignoresErrors = regexp.MustCompile(`^[a-zA-Z]*i`)
 
 // recordRun notes that a suite has just passed, given its name, and the time and version at its
 // start. A selection of its tests does not count.
-func recordRun(args []string) error {
+func recordRun(name string, began time.Time, tested version) {
+	err := writeRecord(name, began, tested)
+	if err != nil { // the suite has passed, which a missing record must not hide
+		fmt.Println("make suites will not show this run:", err)
+	}
+}
+
+func writeRecord(name string, began time.Time, tested version) error {
 	if selectingVariable() != "" {
 		return nil
 	}
@@ -101,22 +107,18 @@ func recordRun(args []string) error {
 		return errors.New("make ignores errors")
 	}
 	now, err := currentVersion()
-	if err != nil || len(args) != 3 {
+	if err != nil {
 		return errors.New("this is not a Git clone")
 	}
-	if version(args[2]) != now {
-		return fmt.Errorf("the checkout changed from %s to %s", args[2], now)
-	}
-	began, err := strconv.ParseInt(args[1], 10, 64)
-	if err != nil {
-		return err
+	if tested != now {
+		return fmt.Errorf("the checkout changed from %s to %s", tested, now)
 	}
 
 	f := full
 	if os.Getenv("SHORT") != "" {
 		f = short
 	}
-	file, err := recordFile(args[0], f)
+	file, err := recordFile(name, f)
 	if err != nil {
 		return err
 	}
@@ -125,7 +127,7 @@ func recordRun(args []string) error {
 		GoVersion: runtime.Version(),
 		UserID:    os.Geteuid(),
 		Ended:     time.Now(),
-		Duration:  time.Since(time.Unix(began, 0)),
+		Duration:  time.Since(began),
 	})
 	if err != nil {
 		return err

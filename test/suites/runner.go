@@ -28,7 +28,7 @@ type result struct {
 	cpuTime  time.Duration
 }
 
-// A runner makes the targets of suites, and reports its progress.
+// A runner runs suites through make, and reports its progress.
 type runner struct {
 	form   form
 	stream bool // print the output of the suites, which is readable only if there is one
@@ -97,7 +97,7 @@ func (r *runner) runSuite(ctx context.Context, s suite) {
 	}
 }
 
-// make makes the suite's target, and returns the CPU time of all processes that it has waited for.
+// make runs `make suite`, and returns the CPU time of all processes that it has waited for.
 func (r *runner) make(ctx context.Context, s suite, logFile string) (time.Duration, error) {
 	log, err := os.Create(logFile)
 	if err != nil {
@@ -111,12 +111,10 @@ func (r *runner) make(ctx context.Context, s suite, logFile string) (time.Durati
 	if r.form == short {
 		setting = "SHORT=1"
 	}
-	cmd := exec.CommandContext(ctx, "make", s.Name, setting)
+	cmd := newCommand(ctx, "make", "suite", "NAME="+s.Name, setting)
 	if s.packages != "" {
 		cmd.Args = append(cmd.Args, "PACKAGES="+s.packages)
 	}
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.Env = slices.DeleteFunc(os.Environ(), makeSettings.MatchString)
 	cmd.Stdout = log
 	if r.stream {
 		cmd.Stdout = io.MultiWriter(log, os.Stdout)
@@ -130,9 +128,17 @@ func (r *runner) make(ctx context.Context, s suite, logFile string) (time.Durati
 	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), err
 }
 
+// newCommand returns a command that gets SIGTERM when ctx ends, and does not inherit makeSettings.
+func newCommand(ctx context.Context, name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.Env = slices.DeleteFunc(os.Environ(), makeSettings.MatchString)
+	return cmd
+}
+
 // makeSettings matches what the calling make must not pass on. With one of its flags, such as
 // --ignore-errors, a suite could pass without having run.
-var makeSettings = regexp.MustCompile(`^(MAKEFLAGS|GNUMAKEFLAGS|MFLAGS|MAKELEVEL|STEPS)=`)
+var makeSettings = regexp.MustCompile(`^(MAKEFLAGS|GNUMAKEFLAGS|MFLAGS|MAKELEVEL|NAME|STEPS)=`)
 
 // notableLine matches the lines about failed tests, and about tests that the host cannot run.
 var notableLine = regexp.MustCompile(`^( *--- FAIL: |FAIL\s+\S+/|skipped: )`)

@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/test/bystander/mockworker"
 )
 
-// This is the short version of `make check-bystanders`, with mocks instead of real servers.
+// This is the short version of `make suite NAME=check-bystanders`, with mocks instead of real
+// servers.
 func TestBystandersAreUnaffected(t *testing.T) {
 	t.Parallel()
 	for protocol, quirks := range map[bystander.Protocol]mockworker.Quirks{

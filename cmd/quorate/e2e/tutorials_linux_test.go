@@ -10,7 +10,7 @@ import (
 )
 
 // These tests follow the tutorials as an ordinary user. Stand-ins replace Java and the application
-// servers, which `make check-interop` and `make check-agent` test.
+// servers, which `make suite NAME=check-interop` and `make suite NAME=check-agent` test.
 
 func TestTutorialCluster(t *testing.T) {
 	followTutorial(t, "getting-started-cluster.md", func(r *reader) {

@@ -38,7 +38,7 @@ func newServerAddress(t *testing.T) string {
 		}
 	}
 	if err != nil {
-		t.Fatalf("this test needs its own network namespace; run make check-dns-01: %v", err)
+		t.Fatalf("this test needs its own network namespace; run make suite NAME=check-dns-01: %v", err)
 	}
 	ip := fmt.Sprintf("127.53.0.%d", lastNameServer.Add(1))
 	runProgram(t, "ip", "address", "add", ip+"/32", "dev", "lo")

@@ -1,7 +1,7 @@
 //go:build (e2e || check) && linux
 
-// Package agent tests `quorate agent` with real processes. `make check-agent` adds Spring Boot,
-// Quarkus and Express.
+// Package agent tests `quorate agent` with real processes. `make suite NAME=check-agent` adds
+// Spring Boot, Quarkus and Express.
 package agent
 
 import (

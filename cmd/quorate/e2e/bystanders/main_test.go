@@ -1,7 +1,7 @@
 //go:build check
 
 // Package bystanders tests with real servers that unusual messages harm no other user.
-// Run it with `make check-bystanders`.
+// Run it with `make suite NAME=check-bystanders`.
 package bystanders
 
 import (

@@ -1,7 +1,7 @@
 //go:build check || soak
 
-// Package console tests the web console, the affinity cookie and the CORS recipe in Chromium. Run it
-// with `make check-console`.
+// Package console tests the web console, the affinity cookie and the CORS recipe in Chromium. Run
+// it with `make suite NAME=check-console`.
 package console
 
 import (

@@ -1,8 +1,9 @@
 //go:build check || soak
 
 // Package floatingips tests one address for all clients on simulated hosts: floating IP addresses,
-// keepalived, and HAProxy in front. It needs root. Run it with `make check-floating-ips`,
-// `make check-latency` and `make soak-tests`.
+// keepalived, and HAProxy in front. It needs root. Run it with
+// `make suite NAME=check-floating-ips`, `make suite NAME=check-latency` and
+// `make suite NAME=soak-tests`.
 package floatingips
 
 import (

@@ -1,7 +1,7 @@
 //go:build check
 
 // Package grpc tests gRPC with grpc-java, grpcio and grpcurl, and HTTP/2 to real Tomcat and WildFly
-// servers. Run it with `make check-grpc`.
+// servers. Run it with `make suite NAME=check-grpc`.
 package grpc
 
 import (

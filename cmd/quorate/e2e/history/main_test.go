@@ -1,8 +1,8 @@
 //go:build e2e || check || soak
 
 // Package history tests what a cluster records about its past: events, observations, requests,
-// traffic, support bundles and replays. Run it with `make test-e2e`, `make check-cluster` and
-// `make soak-tests`.
+// traffic, support bundles and replays. Run it with `make test-e2e`,
+// `make suite NAME=check-cluster` and `make suite NAME=soak-tests`.
 package history
 
 import (

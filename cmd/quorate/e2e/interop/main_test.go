@@ -2,7 +2,7 @@
 
 // Package interop tests quorate with real Tomcat and WildFly servers, and compares migrated
 // configurations with httpd and mod_jk, and the examples of docs/nginx.md with nginx. It also runs
-// npm's http-cache-tests. Run it with `make check-interop`.
+// npm's http-cache-tests. Run it with `make suite NAME=check-interop`.
 package interop
 
 import (

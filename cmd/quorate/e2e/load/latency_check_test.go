@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/test/testenv"
 )
 
-// These tests compare latencies, so `make check-latency` runs them one at a time.
+// These tests compare latencies, so `make suite NAME=check-latency` runs them one at a time.
 
 // Clients that send or read very slowly do not delay other clients.
 func TestCheckLatencySlowClientsDoNotDelayOthers(t *testing.T) {

@@ -2,7 +2,8 @@
 
 // Package load tests balancing, and that responses stay correct and prompt under mixed load,
 // overload, slow or abusive clients and faulty workers. Run it with `make test-e2e`,
-// `make check-cluster`, `make check-latency` and `make soak-tests`.
+// `make suite NAME=check-cluster`, `make suite NAME=check-latency` and
+// `make suite NAME=soak-tests`.
 package load
 
 import (

@@ -1,7 +1,7 @@
 //go:build check
 
 // Package olderservers tests Tomcat 6 to 8.5, JBoss AS 7, and WildFly 8 and 10.
-// Run it with `make check-older-servers`.
+// Run it with `make suite NAME=check-older-servers`.
 package olderservers
 
 import (

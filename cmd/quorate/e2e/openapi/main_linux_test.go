@@ -1,7 +1,7 @@
 //go:build check
 
 // Package openapi tests the admin API against the OpenAPI description that it serves, with
-// independent tools. Run it with `make check-api`.
+// independent tools. Run it with `make suite NAME=check-api`.
 package openapi
 
 import (

@@ -1,7 +1,8 @@
 //go:build check
 
-// Package packaging tests how quorate is distributed: the container image, the packages, the systemd
-// units, go install and the monitoring files. Run it with `make check-packaging`.
+// Package packaging tests how quorate is distributed: the container image, the packages, the
+// systemd units, go install and the monitoring files. Run it with
+// `make suite NAME=check-packaging`.
 package packaging
 
 import (

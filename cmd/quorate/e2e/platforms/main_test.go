@@ -1,8 +1,9 @@
 //go:build check && linux
 
-// Package platforms tests the Windows binary under Wine and the s390x binary under qemu. Run it with
-// `make check-windows` and `make check-mixed-platforms`, which build those binaries. The test names do
-// not start with TestCheck, because `make check` does not include them.
+// Package platforms tests the Windows binary under Wine and the s390x binary under qemu. Run it
+// with `make suite NAME=check-windows` and `make suite NAME=check-mixed-platforms`, which build
+// those binaries. The test names do not start with TestCheck, because `make check` does not include
+// them.
 package platforms
 
 import (

@@ -2,7 +2,7 @@
 
 // Package scale tests that the work per worker or rule does not grow with their number. It counts
 // the steps of an instrumented binary, so the load of the host does not decide the result. Run it
-// with `make check-scale`.
+// with `make suite NAME=check-scale`.
 package scale
 
 import (

@@ -1,7 +1,7 @@
 //go:build check
 
 // Package upgrades tests upgrades, downgrades and clusters of two versions, with releases that it
-// builds from the Git history. Run it with `make check-cluster`.
+// builds from the Git history. Run it with `make suite NAME=check-cluster`.
 package upgrades
 
 import (

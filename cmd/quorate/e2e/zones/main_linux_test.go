@@ -1,7 +1,7 @@
 //go:build check
 
 // Package zones tests locality and the maintenance of a site, and compares partitions with httpd.
-// Run it with `make check-zones`.
+// Run it with `make suite NAME=check-zones`.
 package zones
 
 import (

@@ -17,7 +17,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// `make check-dns-01` tests the updates with BIND.
+// `make suite NAME=check-dns-01` tests the updates with BIND.
 
 const (
 	challenge = "_acme-challenge.shop.example"

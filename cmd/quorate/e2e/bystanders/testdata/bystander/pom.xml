@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The application of `make check-bystanders`, for Tomcat, WildFly and grpc-java. -->
+<!-- The application of `make suite NAME=check-bystanders`, for Tomcat, WildFly and grpc-java. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>quorate.check</groupId>

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- A gRPC client and server for `make check-grpc`. -->
+<!-- A gRPC client and server for `make suite NAME=check-grpc`. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>quorate.check</groupId>
