@@ -421,6 +421,7 @@ suites:
 
 # A change needs the suites of every entry that matches one of its files. A path matches a file, or
 # everything in a directory. * matches a part of a name, and a leading **/ any number of directories.
+# The gate runs every suite, so an entry names only those that are likely to find a mistake in its files.
 # A test fails for a package that matches no entry other than "Go code".
 changes:
   - subject: Go code
@@ -451,7 +452,12 @@ changes:
     paths:
       - mcmp
       - fsm
-      - proxy/*.go
+      - proxy/attempt*
+      - proxy/dispatch*
+      - proxy/outage_wait*
+      - proxy/rou*.go
+      - proxy/vanished*
+      - proxy/*worker*
       - proxy/health
       - proxy/route
       - proxy/internal/apphealth
@@ -464,7 +470,7 @@ changes:
       - internal/worker/eligibility
       - internal/management
       - internal/worker/restartgate
-    suites: [test-e2e, smoke, scorecard]
+    suites: [test-e2e, smoke]
   - subject: Health checks or AJP
     paths: [proxy/health, proxy/internal/apphealth, proxy/ajp]
     suites: [check-interop, check-older-servers]
@@ -484,7 +490,7 @@ changes:
       - cmd/quorate/app/logging
       - internal/logwriter
       - internal/panics
-    suites: [test-e2e, scorecard, check-packaging]
+    suites: [test-e2e, check-packaging]
   - subject: Elections or replication latency
     paths: [raftnode/*.go, raftnode/internal/rafttransport]
     suites: [check-latency]
@@ -497,13 +503,26 @@ changes:
 
   - subject: The data path
     paths: [proxy, internal/bytesconv, internal/counters, internal/pace, internal/requestlog, internal/tracing]
-    suites: [test-e2e, cost, check-cluster, check-latency]
+    suites: [test-e2e, cost]
+  - subject: Balancing, or the memory of connections
+    paths: [proxy/route, proxy/pool, proxy/wire, proxy/budget, 'proxy/client_conn*', 'proxy/memory_release*', 'proxy/parked_request*']
+    suites: [check-cluster]
+  - subject: The isolation of slow clients and faulty workers
+    paths: [proxy/pool, proxy/wire, proxy/http2, proxy/budget, 'proxy/body_*', 'proxy/tls_*', 'proxy/waiting_*', internal/pace]
+    suites: [check-latency]
   - subject: Worker connections, message framing or retries
     paths: [proxy/*.go, proxy/wire, proxy/pool, proxy/http1, proxy/http2, proxy/ajp, proxy/budget, proxy/internal/h2pool, proxy/internal/tunnel, internal/keepalive]
     suites: [check-bystanders]
   - subject: What workers receive
     paths:
-      - proxy/*.go
+      - proxy/*auth*.go
+      - proxy/*_transport*
+      - proxy/ajp_*
+      - proxy/headers*
+      - proxy/request.go
+      - proxy/rule_*
+      - proxy/tracing*
+      - proxy/worker_tls*
       - proxy/forwarded
       - proxy/rewrite
       - proxy/corpus
@@ -512,14 +531,14 @@ changes:
       - internal/tracing
       - internal/workertoken
     suites: [check-interop]
-  - subject: The response cache
-    paths: [proxy/internal/cache]
+  - subject: The response cache, static files or TCP listeners
+    paths: [proxy/internal/cache, 'proxy/cach*', 'proxy/file*', 'proxy/tcp*']
     suites: [check-interop]
   - subject: HTTP/2, the access log or rate limits
-    paths: [proxy/*.go, proxy/http2, proxy/accesslog, proxy/internal/ratelimit, proxy/internal/windowbudget, internal/logformat]
+    paths: ['proxy/h2*', 'proxy/client_limits*', proxy/record.go, proxy/http2, proxy/accesslog, proxy/internal/ratelimit, proxy/internal/windowbudget, internal/logformat]
     suites: [check-protocols]
   - subject: gRPC, or HTTP/2 to workers
-    paths: [proxy/*.go, proxy/http2, proxy/internal/h2pool, internal/grpcwire]
+    paths: ['proxy/grpc*', 'proxy/h2*', 'proxy/http2*', 'proxy/trailers*', proxy/internal/h2pool, internal/grpcwire]
     suites: [check-grpc, check-bystanders]
   - subject: Concurrency limits
     paths: [internal/overload, 'proxy/queue*', 'proxy/admission*']
@@ -660,6 +679,8 @@ changes:
   - subject: The test networks
     paths: [test/sitenet, test/sitetest]
     suites: [check-sites, check-zones]
+  - {subject: Its tests, paths: ['proxy/check_*', proxy/queue_check_test.go, proxy/testdata], suites: [check-interop, check-protocols]}
+  - {subject: Its tests, paths: ['**/latency_check_test.go'], suites: [check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/acme], suites: [test-e2e, check-acme, check-dns-01]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, test/bystander], suites: [check-bystanders]}

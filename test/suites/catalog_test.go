@@ -77,8 +77,9 @@ func TestChangesSelectTheirSuites(t *testing.T) {
 		"docs/data-centers.md":          "check-zones test-docs",
 		"deploy/monitoring/alerts.yaml": "check-alerts check-packaging every-fault test",
 		"deploy/helm/values.yaml":       "check-kubernetes check-packaging test",
-		"mcmp/handler.go": "check-interop check-older-servers check-scale check-sites check-tomcat fuzz lint scorecard smoke " +
+		"mcmp/handler.go": "check-interop check-older-servers check-scale check-sites check-tomcat fuzz lint smoke " +
 			"test test-e2e test-race",
+		"proxy/relay.go": "check-bystanders cost lint test test-e2e test-race",
 		"proxy/wire/conn.go": "check-386 check-bystanders check-cluster check-latency check-mixed-platforms check-windows compile " +
 			"cost fuzz lint test test-e2e test-race",
 		"newcomer/notes.txt": "test",
@@ -86,6 +87,15 @@ func TestChangesSelectTheirSuites(t *testing.T) {
 		selected := slices.Sorted(maps.Keys(c.reasonsFor([]string{file})))
 		if got := strings.Join(selected, " "); got != want {
 			t.Errorf("%s selects\n%s, want\n%s", file, got, want)
+		}
+	}
+}
+
+// The scorecard needs an idle host for a long time, so it belongs to the gate.
+func TestOnlyItsOwnCodeSelectsTheScorecard(t *testing.T) {
+	for _, r := range readRealCatalog(t).Changes {
+		if slices.Contains(r.Suites, "scorecard") && r.Subject != "Its tests" {
+			t.Errorf("the change %q selects the scorecard", r.Subject)
 		}
 	}
 }
