@@ -196,8 +196,8 @@ suites:
       exit $status
 
   - name: soak-tests
-    description: Run the long tests (needs an idle host)
-    cores: 1
+    description: Run the long tests, some of which have limits on real time
+    alone: true
     run: |
       make build
       .ci/install check
@@ -335,12 +335,13 @@ suites:
       through=isolated check -run "$dns_01" $e2e/acme
 
   - name: check-latency
-    description: Test every limit on real time, such as failovers and the delay that others cause (needs root)
+    description: Test limits on real time, such as those for failovers and for the delay that others cause (needs root)
     alone: true
     run: |
       make build
       .ci/install check
-      check -run "$latency" -skip "$keepalived" $e2e/{load,faults,floatingips,agent} ./proxy ./raftnode
+      check -run "$latency" -skip "$keepalived" $e2e $e2e/{load,faults,floatingips,agent,footprint,interop} \
+        ./proxy ./proxy/wire ./raftnode
 
   - name: check-floating-ips
     description: Compare floating IPs with keepalived under faults, RUNS (2) times (needs root)
@@ -680,7 +681,7 @@ changes:
     paths: [test/sitenet, test/sitetest]
     suites: [check-sites, check-zones]
   - {subject: Its tests, paths: ['proxy/check_*', proxy/queue_check_test.go, proxy/testdata], suites: [check-interop, check-protocols]}
-  - {subject: Its tests, paths: ['**/latency_check_test.go'], suites: [check-latency]}
+  - {subject: Its tests, paths: ['**/latency_check_test.go', cmd/quorate/e2e/interop/tomcat_outlier_test.go], suites: [check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/acme], suites: [test-e2e, check-acme, check-dns-01]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, test/bystander], suites: [check-bystanders]}

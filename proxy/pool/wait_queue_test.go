@@ -6,6 +6,7 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/test/testenv"
@@ -213,22 +214,26 @@ func TestNoMoreDialsThanAllowed(t *testing.T) {
 // No caller waits longer than one dial timeout, even if the dials hang and there are more waiters
 // than dials.
 func TestNobodyWaitsLongerThanADial(t *testing.T) {
-	g := newGatedResolver()
-	p := newPool(t, Config{Address: "worker:1", Lookup: g.lookup, MaxDials: 1, ConnectTimeout: 200 * time.Millisecond})
-	start := time.Now()
-	var waiting []<-chan opened
-	for range 3 {
-		waiting = append(waiting, openAsync(t, p, nil, nil))
-	}
-	for i, next := range waiting {
-		_, err := receive(t, next)
-		if isDialError(t, err); !isTimeout(err) {
-			t.Errorf("waiter %d got %v", i, err)
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 200 * time.Millisecond
+		g := newGatedResolver()
+		p := newPool(t, Config{Address: "worker:1", Lookup: g.lookup, MaxDials: 1, ConnectTimeout: timeout})
+		start := time.Now()
+		var waiting []<-chan opened
+		for range 3 {
+			waiting = append(waiting, openAsync(t, p, nil, nil))
 		}
-	}
-	if took := time.Since(start); took > 5*time.Second {
-		t.Errorf("took %v", took)
-	}
+		for i, next := range waiting {
+			_, err := receive(t, next)
+			if isDialError(t, err); !isTimeout(err) {
+				t.Errorf("waiter %d got %v", i, err)
+			}
+		}
+		took := time.Since(start)
+		if took >= 2*timeout {
+			t.Errorf("the waiters took %v, which is the time of more than one dial", took)
+		}
+	})
 }
 
 func isTimeout(err error) bool {

@@ -251,18 +251,6 @@ func TestInterruptWrite(t *testing.T) {
 	}
 }
 
-// Close does not wait to send close_notify to a peer that has stopped reading.
-func TestCloseDoesNotBlockOnFullBuffers(t *testing.T) {
-	c, p := tlsConn(t, tls.VersionTLS13)
-	fillSocketBuffers(t, c, p.cork.TCPConn)
-	c.SetWriteTimeout(testTimeout)
-	begun := time.Now()
-	c.Close()
-	if took := time.Since(begun); took > 2*time.Second {
-		t.Fatalf("closing took %v", took)
-	}
-}
-
 // A client that gets an early response can continue its upload and still read the response.
 func TestLingerDeliversEarlyResponse(t *testing.T) {
 	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {

@@ -20,22 +20,26 @@ import (
 func WaitUsable(c *e2ekit.Cluster, route string, contexts ...string) {
 	c.T.Helper()
 	for i, r := range c.Replicas {
-		e2ekit.WaitFor(c.T, e2ekit.Timeout, r.Name+" to use "+route, func() error {
-			w := c.WorkerAt(i, route)
-			switch {
-			case w == nil:
-				return errors.New("not registered")
-			case w.Status != "up":
-				return fmt.Errorf("%s: %s", w.Status, w.Why)
-			}
-			for _, path := range contexts {
-				if !HasContext(w, path, "enabled") {
-					return fmt.Errorf("%s is not enabled: %+v", path, w.Contexts)
-				}
-			}
-			return nil
-		})
+		e2ekit.WaitFor(c.T, e2ekit.Timeout, r.Name+" to use "+route, func() error { return CheckUsable(c, i, route, contexts...) })
 	}
+}
+
+// CheckUsable returns an error unless, at replica i, the worker is up and the contexts are enabled.
+func CheckUsable(c *e2ekit.Cluster, i int, route string, contexts ...string) error {
+	c.T.Helper()
+	w := c.WorkerAt(i, route)
+	switch {
+	case w == nil:
+		return errors.New("not registered")
+	case w.Status != "up":
+		return fmt.Errorf("%s: %s", w.Status, w.Why)
+	}
+	for _, path := range contexts {
+		if !HasContext(w, path, "enabled") {
+			return fmt.Errorf("%s is not enabled: %+v", path, w.Contexts)
+		}
+	}
+	return nil
 }
 
 // HasContext reports whether w has the context path with the given status. An empty status matches

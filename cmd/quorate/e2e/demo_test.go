@@ -1,4 +1,4 @@
-//go:build e2e
+//go:build e2e || check
 
 package e2e
 
@@ -39,7 +39,12 @@ func (p *transcript) String() string {
 // Covers a new user's first steps: `quorate demo`, killing the leader, and Ctrl-C.
 func TestDemoSurvivesPrintedCommandsAndCleansUp(t *testing.T) {
 	t.Parallel()
-	const limit = 10 * time.Second
+	followDemo(t)
+}
+
+// followDemo runs the demo and the commands that it prints. It returns how long the demo took to
+// become ready.
+func followDemo(t *testing.T) time.Duration {
 	tmp := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(tmp, "bin"), 0o755), os.Symlink(e2ekit.Binary, filepath.Join(tmp, "bin", "quorate"))); err != nil {
 		t.Fatal(err)
@@ -97,9 +102,6 @@ func TestDemoSurvivesPrintedCommandsAndCleansUp(t *testing.T) {
 
 	leader := says(`(?m)Ready in \S+, leader (lb\d)\.$`)[1]
 	ready := time.Since(began)
-	if ready > limit {
-		t.Errorf("ready after %s, want %s", ready, limit)
-	}
 	says(`(?m)^quorate demo: 3 replicas, 4 workers, 50 requests/s, on localhost only$`)
 	says(`(?m)^Workers w1 w2 w3 w4 serve /shop and /api\.`)
 	says(`(?m)^Ctrl-C stops the demo and removes its files\.$`)
@@ -180,6 +182,7 @@ func TestDemoSurvivesPrintedCommandsAndCleansUp(t *testing.T) {
 	}
 	t.Logf("figure: demo ready after %s, its leader killed: %s leads after %s; %s requests, %s errors; Ctrl-C: exit 0 after %s, nothing left",
 		ready.Round(time.Millisecond), death[1], death[2], sum[1], sum[2], time.Since(interrupted).Round(time.Millisecond))
+	return ready
 }
 
 // runPrintedCommands runs every command that the demo printed, as if pasted into another terminal

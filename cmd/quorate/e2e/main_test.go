@@ -1,8 +1,8 @@
-//go:build e2e
+//go:build e2e || check
 
 // Package e2e tests the quorate binary from the outside, with real processes and connections.
-// `make test-e2e` runs it. Each subdirectory is a suite for one subject, and the shared helpers are
-// in test/e2ekit.
+// `make test-e2e` runs it, and `make suite NAME=check-latency` checks its limits on real time. Each
+// subdirectory is a suite for one subject, and the shared helpers are in test/e2ekit.
 package e2e
 
 import (

@@ -1,4 +1,4 @@
-//go:build e2e
+//go:build e2e || check
 
 package e2e
 
@@ -21,9 +21,12 @@ import (
 // notice nothing, and `quorate status` describes each state.
 func TestMembershipChangesLoseNoRequest(t *testing.T) {
 	t.Parallel()
-	// MCMP messages should wait at most 1 s, and the test logs the measured time. A leader election
-	// can take longer on a busy host, so the test fails only at a worker's 5 s timeout.
-	limit := e2ekit.Scale(5 * time.Second)
+	changeMembership(t)
+}
+
+// changeMembership makes and checks those changes. It returns the longest time for which a replica
+// acknowledged no MCMP message.
+func changeMembership(t *testing.T) time.Duration {
 	c := e2ekit.StartCluster(t)
 	c.StartWorker("w1", "/shop")
 	c.StartWorker("w2", "/shop")
@@ -34,6 +37,7 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 	u := loadgen.Start(t, loadgen.Config{Targets: stay, Clients: 20, Rate: 200, Visit: loadgen.Get("/shop/"), Sessions: true})
 	m := startMessageStream(t, c.Replicas[0].MCMP, c.Replicas[1].MCMP)
 
+	var longestWait time.Duration
 	step := func(what string, do func()) {
 		t.Helper()
 		m.takeStats()
@@ -41,9 +45,7 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 		do()
 		took, sent := m.takeStats()
 		t.Logf("figure: %s, %s: longest wait for an acknowledged message %s, %d sent", what, time.Since(began).Round(time.Millisecond), took.Round(time.Millisecond), sent)
-		if took > limit {
-			t.Errorf("%s: no message was acknowledged for %s, want %s at most", what, took, limit)
-		}
+		longestWait = max(longestWait, took)
 	}
 
 	step("leadership moves", func() {
@@ -132,6 +134,7 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 		t.Errorf("%d sessions moved, want none", len(got.Moved()))
 	}
 	c.CheckSameState()
+	return longestWait
 }
 
 // mustRunCLI runs a quorate command against replica i. The command must succeed, and its output

@@ -20,8 +20,7 @@ import (
 // A follower starts and serves traffic even if its disk is completely full, and its MCMP replies
 // explain why it rejects registrations. As soon as it falls behind the other replicas, it reports
 // that it is not ready.
-func TestCheckNoDiskSpaceStillServes(t *testing.T) {
-	t.Parallel()
+func TestCheckLatencyWithAFullDisk(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	const full = 1
 	r := c.Replicas[full]

@@ -67,11 +67,10 @@ func TestLoneReplicaRoutesByLastKnownState(t *testing.T) {
 		first.HangUp()
 		asked := time.Since(began)
 
-		// Registering a new worker needs a quorum. It is rejected immediately, not after
-		// mcmp.reply_budget (5 s).
+		// Registering a new worker needs a quorum.
 		refused := e2ekit.SendMCMP(t, r.MCMP, "CONFIG", "/", e2ekit.ConfigBody("new", ports[1]))
-		if refused.Status != 500 || refused.Type != "MEM" || refused.Took > 4*time.Second {
-			t.Errorf("%s alone: new CONFIG: %v after %s, want 500 MEM at once", r.Name, refused, refused.Took)
+		if refused.Status != 500 || refused.Type != "MEM" {
+			t.Errorf("%s alone: new CONFIG: %v, want 500 MEM", r.Name, refused)
 		}
 
 		c.WaitStatusOutput(i, 3, "No quorum: 1/3 voters, 2 needed. No leader", "Still routing traffic with the last known state (index ")

@@ -17,7 +17,7 @@ import (
 
 // A worker sends STOP-APP to each proxy in turn and waits for each reply. A fault at the first
 // replica must not delay the effect at the others.
-func TestCheckStopReachesTheOthers(t *testing.T) {
+func TestCheckLatencyOfStopDuringFaults(t *testing.T) {
 	network := faultnet.NewNetwork()
 	t.Cleanup(network.Close)
 	c := e2ekit.NewCluster(t, localcluster.Config{Network: network, Set: []string{"shared.wait_worker=0s"}}) // so that 503 comes at once

@@ -19,7 +19,7 @@ import (
 
 // Three Tomcats receive 200 new sessions per second for /shop through three replicas, and /shop starts
 // returning 500 on one of them. /api has a health check, which one Tomcat serves over AJP.
-func TestCheckTomcatOutlier(t *testing.T) {
+func TestCheckLatencyOfOutlierDetection(t *testing.T) {
 	testenv.SkipIfShort(t)
 	classes := appserver.BuildTomcat(t)
 	c := e2ekit.StartCluster(t)

@@ -71,7 +71,8 @@ func (k *tomcatScenario) startBrowsers(more ...loadgen.Request) *loadgen.Load {
 
 // checkDiscovery starts two Tomcats without configured proxies, the first with the wrong security
 // key. No other worker is running yet, so a STATUS message at a replica proves that the second
-// Tomcat has discovered that replica.
+// Tomcat has discovered that replica. That first STATUS ends the registration: the replica must
+// route to the Tomcat without waiting for another message.
 func (k *tomcatScenario) checkDiscovery(group, key string, interval time.Duration) {
 	stranger := appserver.StartTomcat(k.T, k.classes, "stranger", []string{"other@" + group})
 	deaf, told := time.Now(), k.minAdvertisements()
@@ -84,13 +85,12 @@ func (k *tomcatScenario) checkDiscovery(group, key string, interval time.Duratio
 			}
 			return nil
 		})
+		err := appserver.CheckUsable(k.c, i, "w0", "/shop", "/api")
+		if err != nil {
+			k.T.Fatalf("%s does not use w0 after its first STATUS: %v", r.Name, err)
+		}
 	}
-	appserver.WaitUsable(k.c, "w0", "/shop", "/api")
 	took := time.Since(began)
-	const exchange = 500 * time.Millisecond // allowance for the MCMP messages and a busy host
-	if limit := e2ekit.Scale(interval + appserver.StatusPeriod + exchange); took > limit {
-		k.T.Errorf("w0 is registered after %s, want at most %s: an interval, a status period and %s", took, limit, exchange)
-	}
 	k.Add("a session of the Tomcat found by advertising", "%s", appserver.CheckStickySession(k.T, k.traffic, "/shop/session", 12))
 
 	k.checkNeverRegisters("stranger", told+5)
