@@ -216,7 +216,7 @@ var (
 	}
 
 	// ReleaseWorker returns a drained or held worker to service. It does not change which version of an
-	// application is [live](deploying.md#the-live-version).
+	// application is [live](rollouts.md#the-live-version).
 	ReleaseWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
 		Name: "ReleaseWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/release", Role: RoleDrain, DryRunRole: RoleView,
 		AdmitsDeploy: true,
@@ -287,7 +287,7 @@ var (
 		Name: "ForgetOutage", Method: http.MethodPost, Path: "/api/v1/contexts/forget", Role: RoleAdmin,
 	}
 
-	// ListHosts lists the [remembered host names](sites.md#remembered-host-names).
+	// ListHosts lists the [remembered host names](aliases.md#remembered-host-names).
 	ListHosts = endpoint.Endpoint[endpoint.None, Hosts]{
 		Name: "ListHosts", Method: http.MethodGet, Path: "/api/v1/hosts", Role: RoleView,
 	}

@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// LiveVersion names the workers that [get the new sessions](deploying.md#the-live-version) of an application.
+// LiveVersion names the workers that [get the new sessions](rollouts.md#the-live-version) of an application.
 type LiveVersion struct {
 	Context     string    `json:"context"`             // the context path of the application
 	Alias       string    `json:"alias,omitempty"`     // the host name to which it is restricted
@@ -48,10 +48,10 @@ type LiveVersionResult struct {
 	LiveVersion
 	Index       uint64   `json:"index"`            // the log index of the change
 	Unconfirmed []string `json:"unconfirmed"`      // the replicas that are [not known to have applied](#unconfirmed-changes) the change
-	Impact      []string `json:"impact,omitempty"` // the applications that the change has [made unavailable](sites.md#checking-the-impact-of-a-change)
+	Impact      []string `json:"impact,omitempty"` // the applications that the change has [made unavailable](checking-changes.md#checking-the-impact-of-a-change)
 }
 
-// LosingVersion is an application on a worker that does not have the [live version](deploying.md#the-live-version).
+// LosingVersion is an application on a worker that does not have the [live version](rollouts.md#the-live-version).
 // No release returns it to service.
 type LosingVersion struct {
 	Context string `json:"context"`         // the context path

@@ -170,7 +170,7 @@ type RolloutResult struct {
 	Rollout
 	Index       uint64   `json:"index"`            // the log index of the change
 	Unconfirmed []string `json:"unconfirmed"`      // the replicas that are [not known to have applied](#unconfirmed-changes) the change
-	Impact      []string `json:"impact,omitempty"` // the applications that the change has [made unavailable](sites.md#checking-the-impact-of-a-change)
+	Impact      []string `json:"impact,omitempty"` // the applications that the change has [made unavailable](checking-changes.md#checking-the-impact-of-a-change)
 }
 
 // RolloutRequest is the body of POST /api/v1/rollouts/start.

@@ -468,7 +468,7 @@ type Context struct {
 	Status    string   `json:"status"`                 // the status that the worker last reported: `ENABLED`, `DISABLED` or `STOPPED`
 	Hold      *Hold    `json:"hold"`                   // the drain or hold of the application; null if there is none
 	Effective string   `json:"effective"`              // the status that routing uses, which differs if a drain, a hold or the live version is stricter
-	NotLive   bool     `json:"not_live,omitempty"`     // the worker does not have the [live version](deploying.md#the-live-version)
+	NotLive   bool     `json:"not_live,omitempty"`     // the worker does not have the [live version](rollouts.md#the-live-version)
 	Requests  int64    `json:"requests"`               // the requests in flight on this replica
 
 	// SitePath is the path of the [declared site](sites.md#sites-that-share-workers-or-paths) that the context

@@ -7,13 +7,13 @@ type exception string
 const (
 	// A request does not show a cookie's path. A visitor who has a session on a worker with both applications
 	// therefore counts as a session of either.
-	// See docs/deploying.md#workers-with-several-applications.
+	// See docs/rollouts.md#workers-with-several-applications.
 	sharedWorkerCookie exception = "the cookie of a shared worker"
 	// A release can miss a worker that is absent.
 	// See docs/limitations.md#workers-drains-and-holds.
 	absentDuringRelease exception = "a worker that is absent during a release"
 	// The maintenance of one host name leaves a worker with further names in service, so `release --wait` succeeds.
-	// See docs/sites.md#sites-by-alias.
+	// See docs/aliases.md#sites-by-alias.
 	maintenanceOfOneName exception = "the maintenance of one of several host names"
 )
 
