@@ -182,7 +182,7 @@ func TestEqualZonesKeepTheirSessionsAtAnyRate(t *testing.T) {
 	}
 }
 
-// These are the examples of docs/routing.md, and one in which two zones have different spare capacity.
+// These are the examples of docs/data-centers.md, and one in which two zones have different spare capacity.
 func TestZoneKeepsSessionsUpToItsLimit(t *testing.T) {
 	for _, example := range []struct {
 		workers     []int

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Each case combines features whose order the package comment and docs/routing.md state. The replica is in dc1.
+// Each case combines features whose order the package comment and docs/internals/behavior.md state. The replica is in dc1.
 func TestOrderOfSelection(t *testing.T) {
 	for _, test := range []struct {
 		name    string

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The operations in this file follow deploying.md.
+// The operations in this file follow deploying.md and rollouts.md.
 
 // groupOf returns the worker of x or its domain, and the flags that name it.
 func (w *world) groupOf(x *instance, o options) (group, []string) {

@@ -99,7 +99,7 @@ func (l layout) aliasesOf(s site) []string {
 	return []string{s.host}
 }
 
-// settings returns the shared settings, with the rules of "Several balancers" in routing.md.
+// settings returns the shared settings, with the rules of "Several balancers" in aliases.md.
 func (l layout) settings() *fsm.Settings {
 	s := fsm.DefaultSettings()
 	for _, name := range zones {

@@ -42,7 +42,7 @@ type application struct {
 
 func (a *application) String() string { return a.hostIn(a.balancer) + a.path }
 
-// versions follows "The live version" in deploying.md.
+// versions follows "The live version" in rollouts.md.
 type versions struct {
 	live       *group // nil for all workers
 	rolledBack []rolledBack

@@ -164,7 +164,7 @@ func (w *world) resume(s session) *instance {
 	return x
 }
 
-// checkSession follows "Sticky sessions" and "Session failover" in routing.md. got is nil after a refusal.
+// checkSession follows "Sticky sessions" and "Session failover" in sessions.md. got is nil after a refusal.
 func (w *world) checkSession(owner, got *instance, cookies jar) {
 	a := owner.app
 	fail := func(rule string) {

@@ -228,7 +228,7 @@ func (w *world) deliver(r *request, x *worker, status int) {
 		if c.mustKeepSession && !c.worker.hadMishap {
 			o.harmedSessions++
 		}
-		// A session that fails over between a worker's drain and its hold moves again; see docs/deploying.md.
+		// A session that fails over between a worker's drain and its hold moves again; see docs/internals/behavior.md#rolls.
 		movesAgain := c.worker != nil && c.worker.hadMishap && x.hasDrained
 		c.worker, c.life, c.mustKeepSession = x, x.life, !x.isBad && !movesAgain
 		if w.sessions == routeCookie {

@@ -1,5 +1,5 @@
-// Package releasetest follows docs/deploying.md with a real server: it deploys a good, a hanging and another
-// good release of /shop, while visitors keep arriving. Apart from durations, all commands use their defaults.
+// Package releasetest follows docs/deploying.md and docs/rollouts.md with a real server: it deploys a good, a hanging
+// and another good release of /shop, while visitors keep arriving. Apart from durations, all commands use their defaults.
 package releasetest
 
 import (

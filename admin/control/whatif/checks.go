@@ -23,7 +23,7 @@ const (
 
 // A check looks for one kind of harm.
 type check struct {
-	what string // the finding, for the table in docs/sites.md
+	what string // the finding, for the table in docs/checking-changes.md
 	find func(*Change) []finding
 	on   verdicts
 }

@@ -42,7 +42,7 @@ func TestTableOfChecksIsCurrent(t *testing.T) {
 		}
 		table += " |\n"
 	}
-	golden.Section(t, "../../../docs/sites.md", "<!-- checks, generated from admin/control/whatif/checks.go -->", table)
+	golden.Section(t, "../../../docs/checking-changes.md", "<!-- checks, generated from admin/control/whatif/checks.go -->", table)
 }
 
 func TestVerdictDecidesWhatAFindingMeans(t *testing.T) {

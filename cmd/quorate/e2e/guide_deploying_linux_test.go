@@ -12,7 +12,7 @@ import (
 )
 
 func TestGuideDeploying(t *testing.T) {
-	followTutorial(t, "deploying.md", func(r *reader) {
+	followPages(t, []string{"deploying.md", "rollouts.md"}, func(r *reader) {
 		r.startShopReplica("")
 		hosts := newShopHosts(r)
 		hosts.deploy("app-1", goodRelease)

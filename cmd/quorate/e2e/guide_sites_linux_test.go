@@ -16,7 +16,7 @@ quorate demo worker --mcmp 127.0.0.1 --period 1s --name "$@" >>workers.log 2>&1 
 echo $! >$1.pid`
 
 func TestGuideSites(t *testing.T) {
-	followTutorial(t, "sites.md", func(r *reader) {
+	followPages(t, []string{"sites.md", "checking-changes.md", "aliases.md"}, func(r *reader) {
 		g := &sitesGuide{reader: r, lists: map[string]string{}}
 		r.install("bin/start-worker", startWorkerScript)
 		r.start("quorate serve --set replica.data_dir=data")
@@ -34,7 +34,7 @@ func TestGuideSites(t *testing.T) {
 	})
 }
 
-// A sitesGuide is a reader of sites.md, who collects the page's snippets in sites.yaml.
+// A sitesGuide is a reader of the guides to sites, who collects their snippets in sites.yaml.
 type sitesGuide struct {
 	*reader
 	lists map[string]string // the items of shared.sites and shared.rules, by their key's line

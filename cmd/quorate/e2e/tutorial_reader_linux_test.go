@@ -41,20 +41,28 @@ type reader struct {
 // followTutorial calls follow with a reader of the page. The test fails unless follow takes or omits
 // every shell block without sudo.
 func followTutorial(t *testing.T, name string, follow func(*reader)) {
+	followPages(t, []string{name}, follow)
+}
+
+// followPages is like followTutorial for pages that share an example. The reader sees them as one page.
+func followPages(t *testing.T, names []string, follow func(*reader)) {
 	t.Parallel()
 	home := os.Getenv(tutorialHome)
 	if home == "" {
 		repeatInNamespaces(t)
 		return
 	}
-	page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", name))
-	r := &reader{t: t, home: home, page: string(page), outputsSeen: map[string]int{}}
-	r.must(err)
+	r := &reader{t: t, home: home, outputsSeen: map[string]int{}}
+	for _, name := range names {
+		page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", name))
+		r.must(err)
+		r.page += string(page)
+	}
 	r.must(netlink.LinkSetUp(&netlink.Device{Name: "lo"}))
 	r.blocks = slices.DeleteFunc(r.codeBlocks("sh"), func(block string) bool { return strings.HasPrefix(block, "sudo ") })
 	follow(r)
 	for _, block := range r.blocks {
-		t.Errorf("the test does not run these commands of %s:\n%s", name, block)
+		t.Errorf("the test does not run these commands of %s:\n%s", strings.Join(names, " or "), block)
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/test/testenv"
 )
 
-// Follows docs/sites.md: three teams in the default balancer adopt declared sites, one at a time.
+// Follows "Adopting sites" in docs/aliases.md: three teams in the default balancer adopt declared sites, one at a time.
 func TestCheckAdoptionOfDeclaredSites(t *testing.T) {
 	testenv.SkipIfShort(t)
 	k := &adoption{deployScenario: newDeployScenario(t), classes: appserver.BuildTomcat(t), stops: map[string]func() error{}, wildflies: map[string]*appserver.WildFly{}}

@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/test/testenv"
 )
 
-// Follows docs/deploying.md with real Tomcats.
+// Follows docs/deploying.md and docs/rollouts.md with real Tomcats.
 func TestCheckDeployTomcat(t *testing.T) {
 	testenv.SkipIfShort(t)
 	classes, running := appserver.BuildTomcat(t), map[string]*appserver.Tomcat{}
