@@ -60,6 +60,7 @@ nfpms:
       # The layout is that of the repository, so that relative links work.
       - {src: "{{ .Env.STAGE }}/README.md", dst: /usr/share/doc/quorate/README.md}
       - {src: "{{ .Env.STAGE }}/docs", dst: /usr/share/doc/quorate/docs, type: tree}
+      - {src: "{{ .Env.STAGE }}/manual", dst: /usr/share/doc/quorate/manual, type: tree}
       - {src: "{{ .Env.STAGE }}/deploy", dst: /usr/share/doc/quorate/deploy, type: tree}
       - {src: "{{ .Env.STAGE }}/THIRD-PARTY-NOTICES.txt", dst: /usr/share/doc/quorate/THIRD-PARTY-NOTICES.txt}
       - {src: "{{ .Env.STAGE }}/LICENSE", dst: /usr/share/doc/quorate/LICENSE, type: license, packager: rpm}
