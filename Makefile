@@ -50,6 +50,9 @@ build:          ## Build the static binary bin/quorate; PGO=auto optimizes it li
 demo: build     ## Run three replicas, four workers and light traffic on this host
 	$(PROGRAM) demo
 
+docs:           ## Build the manual as a site with search, in bin/manual (needs Python)
+	.ci/docs bin/manual
+
 # `make lint` runs go vet.
 TEST = $(GOTEST) -vet=off $(if $(RACE),-race -timeout 20m)
 # Go's test cache does not notice the variables of the property tests.

@@ -216,7 +216,7 @@ suites:
   - name: test-docs
     description: Compare the manual with the code, check its links, and follow its tutorials and guides
     cores: 1.2
-    run: make test-docs
+    run: make docs test-docs
 
   - name: self-test
     description: Check that jepsen-lite finds each of its planted bugs

@@ -28,7 +28,7 @@ type caching struct {
 // beginCaching is called for an admitted request whose rules enable the cache.
 func (x *exchange) beginCaching() {
 	if x.cachingMemory == nil {
-		x.cachingMemory = &caching{Visit: cache.Visit{Wake: x.spot.Wake}}
+		x.cachingMemory = &caching{Wake: x.spot.Wake}
 	}
 	x.caching = x.cachingMemory
 	x.caching.ruleChanges = len(x.matched.Request)
@@ -38,7 +38,8 @@ func (x *exchange) beginCaching() {
 
 func (x *exchange) cacheRequest() cache.Request {
 	r := cache.Request{
-		Headers:            cache.Headers{Fields: x.req.Fields, Buffer: x.req.buf},
+		Fields:             x.req.Fields,
+		Buffer:             x.req.buf,
 		Host:               x.req.host(),
 		Target:             x.req.target(),
 		Facts:              &x.facts,
@@ -178,7 +179,8 @@ func (a *attempt) offerToCache() (isReplaced bool) {
 	}
 	r := x.cacheRequest()
 	c.Receive(&r, x.p.table.Load(), &cache.Response{
-		Headers:  cache.Headers{Fields: x.resp.Fields, Buffer: x.upstreamBuf},
+		Fields:   x.resp.Fields,
+		Buffer:   x.upstreamBuf,
 		Status:   x.resp.Status,
 		Reason:   bytesconv.UnsafeString(x.resp.Reason.Of(x.upstreamBuf)),
 		Length:   length,

@@ -190,7 +190,7 @@ type fetch struct {
 func (v *Visit) beginFetch(r *Request, t *route.Table, d *route.Decision, application appid.ID) {
 	changes := v.cache.changesOf(v.url)
 	v.note(Miss, incomplete)
-	v.fetch = &fetch{source: source{
+	v.fetch = &fetch{
 		run:          d.Run(),
 		application:  application,
 		balancer:     d.Balancer.Name,
@@ -200,8 +200,7 @@ func (v *Visit) beginFetch(r *Request, t *route.Table, d *route.Decision, applic
 		path:         strings.Clone(r.Facts.OriginalPath()),
 		changes:      changes,
 		knownChanges: changes.Load(),
-		knownPurges:  t.State().Purges().Count,
-	}}
+		knownPurges:  t.State().Purges().Count}
 }
 
 // Changes returns how the worker's request must differ after the step Forward. The argument holds the Cookie headers that

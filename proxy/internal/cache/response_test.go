@@ -78,7 +78,7 @@ func FuzzHead(f *testing.F) {
 		e := &Entry{status: 200, head: appendHead(nil, &Response{Headers: first, Status: 200, Reason: "OK"}, now)}
 		e.head = appendHead(nil, e.updatedBy(&Response{Headers: second}), now)
 		e.born = now
-		_, lines, _ := strings.Cut(string((&Visit{state: state{entry: e}}).AppendHead(nil, now)), "\r\n")
+		_, lines, _ := strings.Cut(string((&Visit{entry: e}).AppendHead(nil, now)), "\r\n")
 		if h, isValid := parseHeaders(strings.TrimSuffix(lines, "\r\n\r\n")); !isValid || !h.has("Date") || h.has("Content-Length") {
 			t.Errorf("the head is %q", e.head)
 		}
