@@ -85,7 +85,7 @@ test-e2e: build ## Run the other end-to-end tests and those of the development t
 
 # DOC_TESTS are the files of the package tests that read the manual.
 DOC_TESTS = $(shell grep -rlE --include='*_test.go' '"(\.\./)+(docs/|README)|"\.\.", "docs"' . | grep -v /repocheck/)
-test-docs: build ## Run the tests that compare the manual with the code, check its links and follow its tutorials and guides
+test-docs: build docs ## Build the manual, compare it with the code, and follow its tutorials and guides
 	$(TEST) -run '^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/\1/p' $(DOC_TESTS) | paste -s -d '|' -))$$' $(sort $(dir $(DOC_TESTS)))
 	$(TEST) ./test/repocheck
 ifeq ($(shell uname),Linux)

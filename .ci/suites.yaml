@@ -216,7 +216,7 @@ suites:
   - name: test-docs
     description: Compare the manual with the code, check its links, and follow its tutorials and guides
     cores: 1.2
-    run: make docs test-docs
+    run: make test-docs
 
   - name: self-test
     description: Check that jepsen-lite finds each of its planted bugs
@@ -429,7 +429,7 @@ changes:
     paths: ['**/*.go', '**/testdata']
     suites: [lint, test]
   - subject: The manual
-    paths: [docs, '*.md']
+    paths: [docs, '*.md', .ci/docs, .ci/zensical.toml]
     suites: [test-docs]
   - subject: Guides that real servers follow
     paths: [docs/sites.md, docs/getting-started-tomcat.md, docs/nginx.md, docs/static-files.md, docs/authentication.md, docs/recipes.md, docs/tcp.md]

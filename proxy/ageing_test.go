@@ -26,12 +26,15 @@ import (
 // lastingKinds lists the replicated records that are meant to outlive their subject. Host names, outages
 // and operators' holds do too, but only until an operator ends them, which the test does.
 var lastingKinds = map[string]string{
+	"Purges":      "caches compare their entries with the latest fsm.MaxRecentPurges purges",
 	"Barred":      "a removed replica must never rejoin",
 	"LiveVersion": "a worker of another version can start at any time; their number is limited",
 }
 
 // lastingFields lists the fields whose memory is meant to differ in an old replica.
 var lastingFields = map[string]string{
+	"State.purges":         "see lastingKinds",
+	"PurgeLog.Recent":      "see lastingKinds",
 	"State.barred":         "see lastingKinds",
 	"State.liveVersions":   "see lastingKinds",
 	"LiveVersion.Outdated": "see lastingKinds",
@@ -90,6 +93,7 @@ func (r *ageingReplica) createAndRetire(generation int) {
 	r.apply(fsm.Command{Op: fsm.OpSettings, Settings: &settings, ID: fsm.CommandID{1, byte(generation)}})
 	r.apply(r.state.FloatingIPs()[0].AssignCommand(name), fsm.ACMERecord{Host: id.Host}.WriteCommand(""), fsm.BanReplica(name, name),
 		fsm.AddToken(fsm.Token{Name: name, Role: "view", Expires: time.Now().Add(time.Minute).UnixMilli()}))
+	r.apply(fsm.PurgeCommand(fsm.Purge{Prefix: "/"}))
 	r.register(blue, name, id)
 	r.register(green, name, id)
 

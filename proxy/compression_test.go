@@ -282,6 +282,7 @@ func TestCompressionAllocatesNothing(t *testing.T) {
 	x.req.Parse(x.req.buf, http1.Limits{})
 	x.facts.Path, _ = route.ParsePath("/", route.PathOptions{})
 	r.Table().Match(&x.facts, &x.matched)
+	x.hasRules = x.matched.Any()
 	x.downstream = discardingClient{}
 	head := []byte("HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nETag: \"1\"\r\n\r\n")
 	allocations := testing.AllocsPerRun(100, func() {

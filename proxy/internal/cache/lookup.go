@@ -200,7 +200,8 @@ func (v *Visit) beginFetch(r *Request, t *route.Table, d *route.Decision, applic
 		path:         strings.Clone(r.Facts.OriginalPath()),
 		changes:      changes,
 		knownChanges: changes.Load(),
-		knownPurges:  t.State().Purges().Count}
+		knownPurges:  t.State().Purges().Count,
+	}
 }
 
 // Changes returns how the worker's request must differ after the step Forward. The argument holds the Cookie headers that
