@@ -115,15 +115,20 @@ func requestPage(ctx context.Context, o *history.Operation, address string, user
 // runPurges purges some or all of the cached pages, until the workload stops. It pauses with the operator.
 func (l *localRunner) runPurges(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(l.Seed, 2399))
+	for l.workload.Pause(purgeInterval) {
+		l.purgeCache(ctx, rng)
+	}
+}
+
+// purgeCache purges a random prefix of the cached pages.
+func (l *localRunner) purgeCache(ctx context.Context, rng *rand.Rand) {
 	prefixes := []string{
 		feature.Host + feature.Shop,
 		feature.Host + feature.CachedPath + "/" + history.PublicPage,
 		feature.CachedPath + "/p", // for all hosts, and within a segment
 	}
-	for l.workload.Pause(purgeInterval) {
-		prefix := prefixes[rng.IntN(len(prefixes))]
-		l.operator.purging.Lock()
-		l.sendOrder(ctx, rng, order{"purge " + prefix, api.PurgeCache.Request(api.PurgeRequest{URLPrefix: prefix})})
-		l.operator.purging.Unlock()
-	}
+	prefix := prefixes[rng.IntN(len(prefixes))]
+	l.operator.purging.Lock()
+	l.sendOrder(ctx, rng, order{"purge " + prefix, api.PurgeCache.Request(api.PurgeRequest{URLPrefix: prefix})})
+	l.operator.purging.Unlock()
 }

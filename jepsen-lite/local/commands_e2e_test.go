@@ -38,6 +38,7 @@ func TestWorkloadHasEveryStateMachineCommand(t *testing.T) {
 		for _, a := range operatorActions {
 			a.do(l, ctx, l.rng)
 		}
+		l.purgeCache(ctx, l.rng)
 		for range 10 { // a draw can select a zoned worker or an unchanged weight, which logs nothing
 			l.changeWeight(ctx, l.rng)
 		}
