@@ -67,11 +67,7 @@ func (s *dispatch) consultCache(t *route.Table, d *route.Decision) bool {
 	x.matched.Request = r.RuleChanges
 	switch c.LookUp(&r, t, d, now) {
 	case cache.Forward:
-		cookies := x.facts.Cookies
-		if d.Strip {
-			_, cookies = upstreamTarget(x, d)
-		}
-		x.matched.Request = append(x.matched.Request, c.Changes(&r, cookies)...)
+		x.matched.Request = append(x.matched.Request, c.Changes(&r)...)
 		return false
 	case cache.Wait:
 		if x.timing.expired(now) {

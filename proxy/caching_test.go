@@ -479,6 +479,21 @@ func TestSessionsBypassTheCacheWhileTheirWorkerHasParallelVersions(t *testing.T)
 	wantForSession("hit")
 }
 
+func TestPageForARemovedSessionDoesNotReachOtherUsers(t *testing.T) {
+	r := startProxy(t, nil)
+	greet := func(c net.Conn, q *receivedRequest) bool {
+		return respondWith(reply(200, "for "+q.header("Cookie")+".", public))(c, q)
+	}
+	for _, name := range []string{"a", "b"} {
+		r.register(name, startWorker(t, greet), func(c *fsm.NodeConfig) { c.Remove = true })
+	}
+	r.setRules(cacheRule())
+	r.setLoad("b", -1)
+	r.get("/", "Cookie: JSESSIONID=2.b").want(t, 200, "for .")
+	r.wantCacheResult("bypass session_removed")
+	r.get("/", sessionOfA).want(t, 200, "for JSESSIONID=1.a.")
+}
+
 func TestStaleResponseDoesNotHideTheOutage(t *testing.T) {
 	for name, c := range map[string]struct {
 		fail func(*rig, *worker)

@@ -69,12 +69,15 @@ func isMeantFor(o *history.Operation) bool {
 	if o.Edition.Path != o.What {
 		return false
 	}
+	if !o.IsHit() { // after a failover with StickySessionRemove, the worker does not recognize the request's own user
+		return true
+	}
 	switch path.Base(o.What) {
 	case history.PublicPage:
 		// Even a public page for visitors must not reach a user who has signed in, and the reverse.
 		return (o.Who == history.Anonymous) == (o.Edition.User == history.Anonymous)
 	case history.CookiePage:
-		return !o.IsHit()
+		return false
 	}
 	return o.Edition.User == o.Who
 }

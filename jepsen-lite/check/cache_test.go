@@ -45,6 +45,10 @@ func TestCachedPageReachesOnlyItsUsers(t *testing.T) {
 			s.addHit(c.second, c.page, s.addMiss(c.first, c.page))
 		}, nil}.run(t, checkCache)
 	}
+	checkerCase{"the response to a request whose session was removed", "", func(s *runBuilder) {
+		s.addPurgedHit()
+		s.addMiss("alice", history.PersonalPage).User = history.Anonymous
+	}, nil}.run(t, checkCache)
 	checkerCase{"another page", wrong, func(s *runBuilder) {
 		s.addHit("alice", history.PersonalPage, s.addPurgedHit())
 	}, nil}.run(t, checkCache)

@@ -75,9 +75,9 @@ func (r *Request) ignores(name string) bool {
 // rulesChange reports whether the rules or a login change a header of the worker's request.
 func (r *Request) rulesChange(name string) bool { return r.RuleChanges.Covers(name) }
 
-// keptCookies returns the given Cookie headers without the ignored cookies, and whether there were any.
-func (r *Request) keptCookies(lines []string) (kept []string, isChanged bool) {
-	for name, pair := range cookieLines(lines).all {
+// keptCookies returns the Cookie header without the ignored cookies, and whether there were any.
+func (r *Request) keptCookies() (kept []string, isChanged bool) {
+	for name, pair := range cookieLines(r.Facts.Cookies).all {
 		if r.ignores(name) {
 			isChanged = true
 		} else {

@@ -34,8 +34,8 @@ func (c *Cache) remember(r *recent) {
 func Explain(c *Cache, r *Request, t *route.Table, d *route.Decision) (lines []string, hasResponse bool) {
 	var v Visit
 	objection := v.examine(r)
-	if objection.reason == NoReason && d.Node != nil && !d.HasPublicWorker() {
-		objection.reason = noNewSessions
+	if objection.reason == NoReason && d.Node != nil {
+		objection.reason = bypassFor(d)
 	}
 	if objection.reason != NoReason {
 		return []string{"bypassed: " + objection.String()}, false

@@ -33,9 +33,9 @@ func (v *Visit) LookUp(r *Request, t *route.Table, d *route.Decision, now time.T
 	if !v.leads {
 		v.leaveFlight(false)
 	}
-	if !d.HasPublicWorker() {
+	if reason := bypassFor(d); reason != NoReason {
 		v.leaveFlight(false)
-		v.note(Bypass, noNewSessions)
+		v.note(Bypass, reason)
 		return Forward
 	}
 	class, _ := v.classify(r, d.Policy)
@@ -95,6 +95,17 @@ func (v *Visit) LookUp(r *Request, t *route.Table, d *route.Decision, now time.T
 	// A new version can have other content under the same tag and date.
 	v.fetch.revalidates = v.fetch.dropsConditions && isCurrent && (e.etag != "" || e.modified != "")
 	return Forward
+}
+
+// bypassFor returns why a request cannot use the cache with the worker of d, or NoReason.
+func bypassFor(d *route.Decision) Reason {
+	switch {
+	case !d.HasPublicWorker():
+		return noNewSessions
+	case d.Strip:
+		return sessionRemoved
+	}
+	return NoReason
 }
 
 func (v *Visit) note(result Result, reason Reason) {
@@ -204,16 +215,15 @@ func (v *Visit) beginFetch(r *Request, t *route.Table, d *route.Decision, applic
 	}
 }
 
-// Changes returns how the worker's request must differ after the step Forward. The argument holds the Cookie headers that
-// the worker would get otherwise.
-func (v *Visit) Changes(r *Request, cookies []string) (changes rewrite.Headers) {
+// Changes returns how the worker's request must differ after the step Forward.
+func (v *Visit) Changes(r *Request) (changes rewrite.Headers) {
 	if v.fetch == nil {
 		return nil
 	}
 	set := func(name string, values ...string) {
 		changes = append(changes, &rewrite.Header{Name: name, Drop: true, Lines: ruletext.Literals(values)})
 	}
-	if kept, isChanged := r.keptCookies(cookies); isChanged {
+	if kept, isChanged := r.keptCookies(); isChanged {
 		for i := range kept {
 			kept[i] = strings.Clone(kept[i]) // the request's buffer can move
 		}

@@ -35,6 +35,7 @@ const (
 	pathParameter
 	connectionLogin
 	noNewSessions
+	sessionRemoved
 	stopping
 
 	head
@@ -71,6 +72,7 @@ var reasons = [numReasons]struct{ name, text string }{
 	pathParameter:   {"path_parameter", "the path has a semicolon, which can carry a session"},
 	connectionLogin: {"connection_login", "the request logs in with NTLM or Negotiate"},
 	noNewSessions:   {"no_new_sessions", "it can reach a version that gets no new sessions, and that may not be public"},
+	sessionRemoved:  {"session_removed", "its session fails over without its ID, so the worker would make the page for visitors"},
 	stopping:        {"stopping", "the process is stopping, and may not learn of a purge"},
 
 	head:            {"head", "the response to HEAD has no body"},
