@@ -485,7 +485,7 @@ func TestPageForARemovedSessionDoesNotReachOtherUsers(t *testing.T) {
 		return respondWith(reply(200, "for "+q.header("Cookie")+".", public))(c, q)
 	}
 	for _, name := range []string{"a", "b"} {
-		r.register(name, startWorker(t, greet), func(c *fsm.NodeConfig) { c.Remove = true })
+		r.register(name, startWorker(t, greet), func(c *fsm.NodeConfig) { c.StickyDrop = true })
 	}
 	r.setRules(cacheRule())
 	r.setLoad("b", -1)
