@@ -168,7 +168,9 @@ func (c *caching) noteSearch(x *exchange) {
 
 // offerToCache passes the headers in x.resp to the cache. It reports whether a stored response replaces the worker's.
 func (a *attempt) offerToCache() (isReplaced bool) {
-	x, c, w := a.x, a.x.caching, &a.x.trip
+	x := a.x
+	c := x.caching
+	w := &x.trip
 	kind, length := w.transport.framing()
 	if kind != http1.NoBody && kind != http1.ByLength {
 		length = -1

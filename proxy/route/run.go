@@ -73,10 +73,12 @@ func vhostWithAny(n *fsm.Node, aliases []string) (id int, found bool) {
 // the context although that was running already, Tomcat has deployed a parallel version.
 func (c *Context) noteStart(isNamed bool) {
 	c.files.lastVisitor.Store(0)
-	old, next, now := c.period.Load(), new(period), time.Now()
+	old := c.period.Load()
 	if old == nil {
 		return
 	}
+	next := new(period)
+	now := time.Now()
 	if !isNamed {
 		next.expectsStartUntil = now.Add(maxStartDelay)
 	} else if now.After(old.expectsStartUntil) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/worker/outcome"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -41,7 +42,7 @@ func (v *Visit) Receive(r *Request, t *route.Table, response *Response, now time
 	case code == http.StatusNotFound && v.entry != nil && !v.entry.isRevoked(t) && v.entry.isOldAsset(t, now):
 		v.Abandon()
 		v.respond(Stale, oldAsset)
-	case code >= http.StatusInternalServerError && v.hasEntries: // they are needed now, so the failure must not delete them
+	case outcome.OfStatus(code) == outcome.WorkerError && v.hasEntries: // they are needed now, so the failure must not delete them
 		v.giveUp(because(status, strconv.Itoa(code)))
 		if isOutage(code) {
 			v.Substitute(r, t, f.application, now)

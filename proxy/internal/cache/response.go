@@ -143,7 +143,8 @@ func (v *Visit) judge(r *Request, code int, h Headers, now time.Time) (freshness
 	}
 	age := ageOf(h)
 	f := freshness{born: now.Add(-age), expires: now.Add(lifetime - age), isLongLived: d.isImmutable || lifetime >= minLongLifetime}
-	if f.mayBeStale = !d.mustRevalidate && d.sharedMaxAge < 0; f.mayBeStale {
+	f.mayBeStale = !d.mustRevalidate && d.sharedMaxAge < 0
+	if f.mayBeStale {
 		f.whileUpdating = max(d.whileUpdating, 0)
 	}
 	if lifetime < 0 || lifetime+f.whileUpdating <= age {
