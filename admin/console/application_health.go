@@ -17,21 +17,22 @@ import (
 type appState int
 
 const (
-	appDown     appState = iota // its clients cannot start a session
-	appFailing                  // the status reports failed requests or health checks, or some clients are not served
-	appAffected                 // the status reports some failed requests, or requests that may have failed
-	appDegraded                 // workers have failed or are missing
-	appClosed                   // an operator has drained or held the application on all workers
+	appDown      appState = iota // its clients cannot start a session
+	appFailing                   // the status reports failed requests, or some clients are not served
+	appUnhealthy                 // it fails its health check on all workers
+	appAffected                  // the status reports some failed requests, or requests that may have failed
+	appDegraded                  // workers have failed or are missing
+	appClosed                    // an operator has drained or held the application on all workers
 	appHealthy
 )
 
 func (s appState) String() string {
-	return [...]string{"Down", "Failing", "Affected", "Degraded", "Maintenance", "Healthy"}[s]
+	return [...]string{"Down", "Failing", "Unhealthy", "Affected", "Degraded", "Maintenance", "Healthy"}[s]
 }
 
 // Class returns the CSS class of the state.
 func (s appState) Class() string {
-	return [...]string{"bad", "bad", "some", "some", "planned", "good"}[s]
+	return [...]string{"bad", "bad", "bad", "some", "some", "planned", "good"}[s]
 }
 
 // A verdict is what the status says about an application that is not fine.
@@ -94,8 +95,10 @@ func (a *application) assess(list *api.Workers, recent *api.RecentTraffic, faili
 		a.State = appClosed
 	case isDown:
 		a.State = appDown
-	case a.Unavailable != nil, a.failing != nil && a.failing.level == errorrate.Failing, a.hasNote(func(n workerNote) bool { return n.allFailing }):
+	case a.Unavailable != nil, a.failing != nil && a.failing.level == errorrate.Failing:
 		a.State = appFailing
+	case a.hasNote(func(n workerNote) bool { return n.allFailing }):
+		a.State = appUnhealthy
 	case a.failing != nil:
 		a.State = appAffected
 	case a.Takes == 0 || a.Shortage != nil || a.hasNote(func(n workerNote) bool { return n.class == "bad" }):
@@ -161,7 +164,7 @@ func noteOn(w *api.Worker, c *api.Context) workerNote {
 		n.class = "bad"
 		n.lastResort = !o.Has(eligibility.Barred)
 		n.allFailing = c.Health.AllFailing
-		n.cause = cmp.Or(map[string]string{"failing": "failing the health check", "outlier": "failing more often than other workers"}[c.Health.State], c.Health.State)
+		n.cause = cmp.Or(map[string]string{"failing": "unhealthy", "outlier": "returning more errors than other workers"}[c.Health.State], c.Health.State)
 	case o.Has(eligibility.DeniesAll):
 		n.class, n.cause = "bad", "denying all requests"
 	case o.Has(eligibility.LeftOut):
@@ -169,7 +172,7 @@ func noteOn(w *api.Worker, c *api.Context) workerNote {
 	case o.Has(eligibility.Withheld):
 		n.cause = "withheld by a rollout"
 	case o.Has(eligibility.Avoided):
-		n.class, n.cause = "bad", "failing new sessions"
+		n.class, n.cause = "bad", "avoided after a failure"
 	case o.Has(eligibility.Lagging):
 		n.cause = "lagging"
 	case ramping:

@@ -62,7 +62,7 @@ func newClientHealth(apps []*application, recent api.Rate) clientHealth {
 	for i, a := range h.Grid {
 		h.Grid[i] = new(*a) // a copy, so that a cached summary does not retain all applications
 	}
-	for state, text := range [...]string{appDown: "down", appFailing: "failing", appAffected: "affected", appDegraded: "degraded", appClosed: "in maintenance mode"} {
+	for state, text := range [...]string{appDown: "down", appFailing: "failing", appUnhealthy: "unhealthy", appAffected: "affected", appDegraded: "degraded", appClosed: "in maintenance mode"} {
 		switch n := len(names[state]); {
 		case n == 1:
 			h.Rest += names[state][0] + " is " + text + ". "
@@ -77,7 +77,7 @@ func newClientHealth(apps []*application, recent api.Rate) clientHealth {
 		h.health = health{"No applications", "some", "Clients cannot be served until a worker registers one."}
 	case down == h.Total:
 		h.Word, h.Colour = "Clients are not being served", "bad"
-	case down > 0 || len(names[appFailing]) > 0:
+	case down > 0 || len(names[appFailing]) > 0 || len(names[appUnhealthy]) > 0:
 		h.Word, h.Colour = "Some clients are not being served", "bad"
 	case len(names[appClosed]) > 0:
 		h.Word, h.Colour = "Some clients are not being served", "some"

@@ -107,7 +107,7 @@ func TestPagesShowApplicationStates(t *testing.T) {
 	url := startConsole(t, func(c *Config) { c.Workers = func() api.Workers { return list } }).URL
 	for _, path := range []string{"/", "/applications"} {
 		assertInOrder(t, fetchPageText(t, url+path), "Down its last worker, w9, expired", "Forget…", "Down 0 available, min_workers is 1",
-			"Failing w3 is failing the health check; traffic continues", "Degraded w1 is ejected; w2 is in slow start; 1 available, min_workers is 2",
+			"Unhealthy w3 is unhealthy; traffic continues", "Degraded w1 is ejected; w2 is in slow start; 1 available, min_workers is 2",
 			"Healthy w4 is at 10% weight")
 	}
 	assertPageContains(t, url+"/workers/w1", "is ejected: status 500")
