@@ -60,3 +60,11 @@ type RenewalRequest struct {
 type KeyRotation struct {
 	Index uint64 `json:"index"` // the log index of the request
 }
+
+// Label returns the state as one word for people, who know "failing" as a state of applications.
+func (c Certificate) Label() string {
+	if c.State == CertificateFailing {
+		return "retrying"
+	}
+	return c.State
+}

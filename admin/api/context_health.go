@@ -25,6 +25,15 @@ type ContextHealth struct {
 	Standby bool `json:"standby,omitempty"`
 }
 
+// Label returns the state as one word for people. The state `failing` is shown as "unhealthy", because an
+// application is called failing only if its clients' requests fail.
+func (h *ContextHealth) Label() string {
+	if h.State == "failing" {
+		return "unhealthy"
+	}
+	return h.State
+}
+
 // Phrase returns the state as a phrase that can follow the application's path.
 func (h *ContextHealth) Phrase() string {
 	switch {

@@ -198,7 +198,7 @@ func TestUsageNamesSlowWorkersAndTheUsableLimits(t *testing.T) {
 	sum := first
 	sum.Add(Usage{UsableTotal: 10, SlowWorkers: map[string]int{"d": 1, "e": 1, "x": 3}})
 	const want = "; only 10 in total can be used, because the rest is kept for unreachable replicas" +
-		"; slots held by slow workers: x (5), a (1), b (1), c (1), d (1), and 1 more"
+		"; slots held by workers with long requests: x (5), a (1), b (1), c (1), d (1), and 1 more"
 	if !strings.HasSuffix(sum.String(), want) || first.SlowWorkers["x"] != 2 {
 		t.Errorf("the sum is %q, and the first part has %v", sum, first.SlowWorkers)
 	}

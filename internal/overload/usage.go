@@ -39,7 +39,7 @@ type Usage struct {
 	UsablePerWorker int `json:"usable_per_worker,omitempty"` // what is left of `per_worker` while slots are kept for unreachable replicas
 	UsableTotal     int `json:"usable_total,omitempty"`      // what is left of `total` while slots are kept for unreachable replicas
 
-	SlowWorkers map[string]int `json:"slow_workers,omitempty"` // the slots of `total` that each slow worker occupies, by route
+	SlowWorkers map[string]int `json:"slow_workers,omitempty"` // the slots of `total` that each worker with only long requests occupies, by route. Such a worker need not be in the state `slow`
 
 	OverloadedSince time.Time `json:"overloaded_since,omitzero"` // present while the application is overloaded
 }
@@ -75,7 +75,7 @@ func (u Usage) String() string {
 		text += "; only " + describeLimits(u.UsablePerWorker, u.UsableTotal) + " can be used, because the rest is kept for unreachable replicas"
 	}
 	if len(u.SlowWorkers) > 0 {
-		text += "; slots held by slow workers: " + describeSlowWorkers(u.SlowWorkers)
+		text += "; slots held by workers with long requests: " + describeSlowWorkers(u.SlowWorkers)
 	}
 	return text
 }

@@ -21,7 +21,7 @@ var verbs = map[string]string{
 // observationVerbs has the phrases for what a replica observes, which is not in the Raft log.
 var observationVerbs = map[string]string{
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
-	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy",
+	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy or an outlier",
 	"OVERLOAD": "became overloaded", "RELIEVED": "is no longer overloaded", "MEMBER": "changed its membership",
 	"SLOW": "became slow", "RESPONSIVE": "is no longer slow",
 	"SHUTDOWN": "stopped", "UNOBSERVED": "stopped recording", "UNAVAILABLE": "became unavailable", "AVAILABLE": "became available",

@@ -70,7 +70,7 @@ func markObserved(t *route.Table, p observation.Picture) string {
 		parts = []string{strings.Join(p.Replicas(), ", ") + " could reach all workers at that time"}
 	}
 	if unhealthy := markUnhealthy(t, p); unhealthy != nil {
-		parts = append(parts, "unhealthy: "+someNames(unhealthy))
+		parts = append(parts, "unhealthy or an outlier: "+someNames(unhealthy))
 	}
 	markGrace(t, p)
 	var overrides []string

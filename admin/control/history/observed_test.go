@@ -49,8 +49,8 @@ func TestPastStatesWhatTheReplicasObserved(t *testing.T) {
 		{flapping, lost, "lb1, lb2 could not reach w1 steadily at that time", "suspect", "lb1, lb2 could reach it only intermittently"},
 		{unchecked, unchecked, "it is unknown whether w1 could be reached", "unknown", "if it is reachable, it is up"},
 		{seeing(api.Event{Op: observation.Slow, Route: "w1"}), nil, allReached, "slow", "responds slowly"},
-		{failing, nil, allReached + "; unhealthy: /shop on w1 (seen by lb1, but not by lb2)", "up", ""},
-		{failing, failing, allReached + "; unhealthy: /shop on w1", "up", ""},
+		{failing, nil, allReached + "; unhealthy or an outlier: /shop on w1 (seen by lb1, but not by lb2)", "up", ""},
+		{failing, failing, allReached + "; unhealthy or an outlier: /shop on w1", "up", ""},
 		{stopped, stopped, allReached + "; applied without a quorum: STOP w1 /shop (seen by lb1, lb2)", "up", ""},
 	} {
 		past := NewPast(s, 1, time.Unix(1, 0), observation.Picture{"lb1": c.lb1, "lb2": c.lb2})

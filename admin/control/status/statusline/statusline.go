@@ -28,10 +28,10 @@ func WhyNotFormed(f *api.Forming) (lines []string) {
 var causes = map[string]string{
 	problem.StateDiffers:       "the state of %s differs from the other replicas",
 	problem.DiskFull:           "the disk of %s is full",
-	problem.DiskFails:          "the disk of %s is failing",
+	problem.DiskFails:          "%s cannot write to its disk",
 	problem.DiskSlow:           "the disk of %s is slow",
 	problem.ReplicationStalled: "%s is not catching up",
-	problem.Lagging:            "%s is lagging behind the leader",
+	problem.Lagging:            "%s is behind the leader",
 	problem.ConfigDiffers:      "shared settings differ in %s's file",
 }
 

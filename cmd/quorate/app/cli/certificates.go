@@ -61,7 +61,7 @@ func printCertificates(w io.Writer, list []api.Certificate, now time.Time) {
 		} else if c.Source == api.CertificateFromACME {
 			renewal = "now"
 		}
-		t.Add(textfmt.Some(c.Names, 2), c.State, expires, renewal, cmp.Or(c.File, "ACME"))
+		t.Add(textfmt.Some(c.Names, 2), c.Label(), expires, renewal, cmp.Or(c.File, "ACME"))
 	}
 	t.Print(w)
 }

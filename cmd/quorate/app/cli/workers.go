@@ -338,7 +338,7 @@ func printWorker(w io.Writer, x api.Worker, c textfmt.Colour, zone *time.Locatio
 			now = x.Status // the worker receives no requests, so ENABLED would be misleading
 		}
 		if now == "ENABLED" && k.Health != nil {
-			now = k.Health.State
+			now = k.Health.Label()
 		}
 		t.Add(k.Path, k.Hosts(), k.Status, now, strconv.FormatInt(k.Requests, 10))
 		if k.Health != nil {
