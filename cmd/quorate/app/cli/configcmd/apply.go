@@ -39,7 +39,8 @@ file teams/BALANCER.yaml with its applications and rules. They are merged.
 Any other YAML file in the directory is refused, unless it is hidden.
 
 Warning: static workers are removed if FILE sets shared.workers and does not
-list them. Changes affect all replicas immediately.`,
+list them. Removing a worker that "workers add" has added also needs --force.
+Changes affect all replicas immediately.`,
 		Example: `  quorate config apply quorate.yaml --dry-run
   quorate config apply shared.yaml --prune --if-index 812 --reason "a1b2c3d"
   quorate config apply /srv/git/load-balancer --prune`,
