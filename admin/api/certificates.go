@@ -30,7 +30,8 @@ type Certificate struct {
 	Source string   `json:"source"`         // `acme` or `file`
 	File   string   `json:"file,omitempty"` // the path of the file
 	// State is `valid` or `expired`. For ACME it can also be `pending`, `renewing` or `failing`, and
-	// for a file `expiring` (its [renewal is overdue](tls.md#expiry-warnings)).
+	// for a file `expiring` (its [renewal is overdue](tls.md#expiry-warnings)). A certificate is
+	// `failing` if the last attempt to obtain it failed, which the CLI and the console show as `retrying`.
 	State    string     `json:"state"`
 	Issuer   string     `json:"issuer,omitempty"` // the name of the certificate authority
 	Serial   string     `json:"serial,omitempty"` // the serial number, in hexadecimal
