@@ -43,7 +43,7 @@ type options struct {
 	connections int           // number of idle connections
 	settle      time.Duration // delay before idle connections are measured
 	from        string        // optional file with results to report instead of measuring
-	docs        string        // optional directory for performance.svg and the tables of performance.md
+	docs        string        // optional directory of the manual, for performance.svg and docsPages
 	json        string        // optional file for the results of every round
 	keep        bool          // keep the results of other scenarios in the JSON file
 	binary      string        // the quorate binary; if empty, it is built from ./cmd/quorate
@@ -184,7 +184,7 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f.DurationVar(&b.settle, "settle", 5*time.Second, "delay before idle connections or an idle cluster are measured")
 	f.BoolVar(&b.short, "short", false, "quick, approximate run: 5 pinned rounds, 2,000 idle connections, and only the GET, POST and connection scenarios unless -scenarios is set; with -cost, only "+shortCostScenarios)
 	f.StringVar(&b.from, "from", "", "report the results in this `file`, written by -json, instead of measuring")
-	f.StringVar(&b.docs, "out", "", "`directory` in which to write performance.svg and update the tables in performance.md")
+	f.StringVar(&b.docs, "out", "", "`directory` in which to write performance.svg and update the tables in performance.md and internals/benchmark-results.md")
 	f.StringVar(&b.json, "json", "", "save the results of every round to this `file` after each scenario")
 	f.BoolVar(&b.keep, "keep", false, "keep the results of other scenarios in the -json file, and include them in -out")
 	f.StringVar(&b.binary, "proxy-binary", "", "quorate binary to measure (default: build ./cmd/quorate)")

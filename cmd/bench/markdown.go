@@ -14,8 +14,21 @@ import (
 // sizingScenarios are the scenarios from which the sizing advice follows.
 var sizingScenarios = []string{"browser", "get1k", "table", "tls-connect"}
 
-// markdown formats the results as the generated block of docs/performance.md.
-func (r *Report) markdown() []byte {
+// docsPage is the path of a page with a generated block, relative to the manual's directory.
+type docsPage string
+
+const (
+	// summaryPage is for operators. It has the chart, what users notice, and the figures for sizing.
+	summaryPage docsPage = "performance.md"
+	// resultsPage is for contributors. It has all other tables.
+	resultsPage docsPage = "internals/benchmark-results.md"
+)
+
+var docsPages = []docsPage{summaryPage, resultsPage}
+
+// markdown formats the results as the generated block of a page. Each table is on one page, and
+// both pages state the conditions of the run.
+func (r *Report) markdown(page docsPage) []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%s, %s. %s.\n", r.Started.Format("2006-01-02"), r.Machine, r.formatVersions())
 	if r.Short {
@@ -31,18 +44,23 @@ func (r *Report) markdown() []byte {
 	if otherCPU > maxOtherCPU {
 		fmt.Fprintf(&b, "\n**Other processes used up to %.0f%% of the CPUs, so these results are approximate.**\n", otherCPU*100)
 	}
-	b.WriteString("\n![CPU time per request compared with other proxies](performance.svg)\n")
+	if page == summaryPage {
+		b.WriteString("\n![CPU time per request compared with other proxies](performance.svg)\n")
+	}
 	for _, t := range []table{{
+		page:    summaryPage,
 		heading: "Everyday traffic",
 		caption: "CPU time per request in µs, with the default number of threads.",
 		rows:    func(_ *Outcome, s *scenario) bool { return s.name == "everyday" },
 		metrics: []*metric{cpu}, over: []string{bestPeer},
 	}, {
+		page:    resultsPage,
 		heading: "CPU time on one core",
 		caption: "CPU time per request in µs. In parentheses: the ratio to the floor.",
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Series == pinned && o.hasCPUPerRequest() },
 		metrics: []*metric{cpu}, overFloor: true, over: []string{bestPeer},
 	}, {
+		page:    resultsPage,
 		heading: "CPU time without pinning",
 		caption: "The same, with the proxy, the workers and the clients sharing all cores.",
 		rows: func(o *Outcome, s *scenario) bool {
@@ -50,46 +68,55 @@ func (r *Report) markdown() []byte {
 		},
 		metrics: []*metric{cpu}, overFloor: true, over: []string{bestPeer},
 	}, {
+		page:    summaryPage,
 		heading: "Latency",
 		caption: "p50 / p99 in µs. The ratios compare p99.",
 		rows:    func(o *Outcome, s *scenario) bool { return o.Kind == kindLatency && s.delay.Max == 0 },
 		metrics: []*metric{p50, p99}, overFloor: true, over: []string{"haproxy", bestPeer},
 	}, {
+		page:    summaryPage,
 		heading: "Uneven workers",
 		caption: "Percent of the requests over 200 ms / mean / p99 in ms, with three replicas. The ratio compares p99.",
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindUneven },
 		metrics: []*metric{delayed, meanWait, p99Wait}, over: []string{bestPeer},
 	}, {
+		page:    summaryPage,
 		heading: "Distant clients",
 		caption: "Duration of an upload in ms.",
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindUpload },
 		metrics: []*metric{duration}, over: []string{bestPeer},
 	}, {
+		page:    summaryPage,
 		heading: "Bursts of handshakes",
 		caption: "Duration of the burst / longest wait of a connected client, in ms. The ratio compares the wait.",
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindBurst },
 		metrics: []*metric{duration, longestWait}, over: []string{"haproxy"},
 	}, {
+		page:    resultsPage,
 		heading: "Reuse of worker connections",
 		caption: "Percent of the requests that open a connection. The other proxies send no server name.",
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindReuse },
 		metrics: []*metric{opened},
 	}, {
+		page:    resultsPage,
 		heading: "CPU time of an idle cluster",
 		caption: "Percent of a core for all replicas together.",
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindTrio },
 		metrics: []*metric{idleCPU},
 	}, {
+		page:    resultsPage,
 		heading: "Memory of idle connections",
 		caption: fmt.Sprintf("Resident memory per connection in KiB, with %s connections.", textfmt.GroupDigits(fmt.Sprintf("%.0f", connections))),
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindIdle },
 		metrics: []*metric{idleMemory}, over: []string{"haproxy", bestPeer},
 	}, {
+		page:    resultsPage,
 		heading: "CPU time of idle connections",
 		caption: "Percent of a core for all connections / ms until clients' disconnects have reached the workers.",
 		rows:    func(o *Outcome, s *scenario) bool { return o.Kind == kindIdle && s.job.isStream() },
 		metrics: []*metric{idleCPU, disconnect},
 	}, {
+		page:    summaryPage,
 		heading: "Throughput and memory on one core",
 		caption: "Requests per second / resident memory in MiB.",
 		rows: func(o *Outcome, s *scenario) bool {
@@ -97,7 +124,9 @@ func (r *Report) markdown() []byte {
 		},
 		metrics: []*metric{throughput, rss},
 	}} {
-		r.writeTable(&b, t)
+		if t.page == page {
+			r.writeTable(&b, t)
+		}
 	}
 	return b.Bytes()
 }
@@ -109,6 +138,7 @@ func (o *Outcome) hasCPUPerRequest() bool {
 
 // table describes a Markdown table with a row per outcome and a column per proxy.
 type table struct {
+	page             docsPage
 	heading, caption string
 	rows             func(*Outcome, *scenario) bool
 	metrics          []*metric // the values in a cell; ratios compare the last one

@@ -134,20 +134,26 @@ func (r *Report) readJSON(name string) error {
 	return nil
 }
 
-// writeDocs writes the chart and the tables to dir.
+// writeDocs writes the chart and the tables to the manual in dir. It writes nothing if a page or
+// its markers are missing, so that the pages do not show different runs.
 func (r *Report) writeDocs(dir string) error {
-	if err := os.WriteFile(filepath.Join(dir, "performance.svg"), r.renderSVG(), 0o644); err != nil {
-		return err
+	files := map[string][]byte{filepath.Join(dir, "performance.svg"): r.renderSVG()}
+	for _, page := range docsPages {
+		name := filepath.Join(dir, string(page))
+		text, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		if files[name], err = replaceFigures(text, r.markdown(page)); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
 	}
-	name := filepath.Join(dir, "performance.md")
-	page, err := os.ReadFile(name)
-	if err != nil {
-		return err
+	for name, content := range files {
+		if err := os.WriteFile(name, content, 0o644); err != nil {
+			return err
+		}
 	}
-	if page, err = replaceFigures(page, r.markdown()); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return os.WriteFile(name, page, 0o644)
+	return nil
 }
 
 const (

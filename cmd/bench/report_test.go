@@ -146,7 +146,7 @@ func TestMarkdownReplacesOldTables(t *testing.T) {
 		{Peer: "nginx", Err: "closed"},
 		{Peer: "quorate", Rounds: []Result{{Requests: 8000, Seconds: 2, CPU: 0.01, RSS: 8000 * 6144, Disconnect: 7 * time.Millisecond}}}}}
 	r := &Report{Outcomes: []*Outcome{o, idle}, Versions: map[string]string{"haproxy": "2.6.12"}}
-	page, err := replaceFigures([]byte("before\n"+beginFigures+"old\n"+endFigures+"\nafter\n"), r.markdown())
+	page, err := replaceFigures([]byte("before\n"+beginFigures+"old\n"+endFigures+"\nafter\n"), r.markdown(resultsPage))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +172,7 @@ func TestMarkdownReplacesOldTables(t *testing.T) {
 	}
 }
 
-// Saved results give the same page, and a scenario that is measured again replaces only its own
+// Saved results give the same pages, and a scenario that is measured again replaces only its own
 // results.
 func TestSavedResultsCanBeReportedAndUpdated(t *testing.T) {
 	name := t.TempDir() + "/results.json"
@@ -184,8 +184,10 @@ func TestSavedResultsCanBeReportedAndUpdated(t *testing.T) {
 	if err := r.readJSON(name); err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(r.markdown(), saved.markdown()) {
-		t.Errorf("after loading:\n%s\nwant:\n%s", r.markdown(), saved.markdown())
+	for _, page := range docsPages {
+		if got, want := r.markdown(page), saved.markdown(page); !bytes.Equal(got, want) {
+			t.Errorf("%s after loading:\n%s\nwant:\n%s", page, got, want)
+		}
 	}
 	r.record(&Outcome{Scenario: "h2", Series: pinned, Title: "repeated"})
 	r.record(&Outcome{Scenario: "h2", Series: unpinned, Title: "added"})

@@ -214,7 +214,7 @@ func TestScenariosReportTheirOwnMetrics(t *testing.T) {
 		if s.trio { // it has no goal to miss
 			wantCode = 0
 		}
-		if page := string(r.markdown()); r.exitCode() != wantCode || !strings.Contains(page, row) {
+		if page := string(append(r.markdown(summaryPage), r.markdown(resultsPage)...)); r.exitCode() != wantCode || !strings.Contains(page, row) {
 			t.Errorf("%s: exit code %d, want %d and the row %s in\n%s", name, r.exitCode(), wantCode, row, page)
 		}
 	}
