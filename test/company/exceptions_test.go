@@ -9,8 +9,8 @@ const (
 	// therefore counts as a session of either.
 	// See docs/rollouts.md#workers-with-several-applications.
 	sharedWorkerCookie exception = "the cookie of a shared worker"
-	// A release can miss a worker that is absent.
-	// See docs/limitations.md#workers-drains-and-holds.
+	// The release of a domain lists an absent worker instead of releasing it, if quorate cannot tell
+	// whether the worker belongs to the domain. See docs/workers.md#managing-workers.
 	absentDuringRelease exception = "a worker that is absent during a release"
 	// The maintenance of one host name leaves a worker with further names in service, so `release --wait` succeeds.
 	// See docs/aliases.md#sites-by-alias.
