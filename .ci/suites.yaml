@@ -14,7 +14,6 @@ definitions: |
   keepalived='^TestCheckLatencyAgainstKeepalived'
   latency='^TestCheckLatency'
   protocols='^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)'
-  tomcat='^TestCheckTomcat$'
 
   # if_short prints its first argument in the short form, and its second in the full form.
   if_short() {
@@ -73,7 +72,7 @@ suites:
     run: |
       make build
       .ci/install check
-      check -timeout 90m -run '^TestCheck' -skip "$protocols|$latency|$alerts|$tomcat" $e2e/interop ./proxy ./proxy/corpus
+      check -timeout 90m -run '^TestCheck' -skip "$protocols|$latency|$alerts" $e2e/interop ./proxy ./proxy/corpus
 
   - name: check-cluster
     description: Test upgrades, network and disk faults, the history, balancing, memory and allocations
@@ -158,7 +157,7 @@ suites:
     run: |
       make build
       .ci/install java
-      check -run "$tomcat" $e2e/interop
+      check $e2e/tomcat
 
   - name: smoke
     description: Run jepsen-lite fault injection for about four minutes
@@ -690,7 +689,7 @@ changes:
   - {subject: Its tests, paths: [cmd/quorate/e2e/floatingips], suites: [check-floating-ips, check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/footprint, cmd/quorate/e2e/history], suites: [test-e2e, check-cluster]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/grpc], suites: [check-grpc]}
-  - {subject: Its tests, paths: [cmd/quorate/e2e/interop], suites: [check-tomcat, check-interop]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/interop], suites: [check-interop]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/olderservers], suites: [check-older-servers]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/growth], suites: [check-growth]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/openapi], suites: [check-api]}
@@ -699,6 +698,7 @@ changes:
   - {subject: Its tests, paths: [cmd/quorate/e2e/scorecard, test/scoring], suites: [scorecard]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/sites], suites: [check-sites]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/storeddata], suites: [test-e2e]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/tomcat], suites: [check-tomcat]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/upgrades], suites: [check-cluster]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/zones], suites: [check-zones]}
   - {subject: Its tests, paths: [test/company, test/deploymatrix], suites: [check-deployments]}

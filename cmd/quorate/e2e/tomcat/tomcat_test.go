@@ -1,6 +1,6 @@
-//go:build check || soak
+//go:build check
 
-package interop
+package tomcat
 
 import (
 	"errors"
