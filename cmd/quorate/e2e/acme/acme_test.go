@@ -26,14 +26,14 @@ func TestACMENewClusterSharesOneOrder(t *testing.T) {
 	ca := acmetest.Start(t, acmetest.Options{})
 	began := time.Now()
 	c := startACMECluster(t, ca, 3, acmeSettings(ca, "traffic.listeners[0].redirect_to_https=true", "shared.rules[0].action=reject")...)
-	cert := c.awaitCertificate(nil)
+	cert := c.AwaitCertificate(nil)
 	t.Logf("figure: three new replicas serve the same certificate %s after their start, with %d order", time.Since(began).Round(time.Millisecond), ca.Orders.Load())
 	if ca.Orders.Load() != 1 || len(ca.HTTP.Counts()) != 3 {
 		t.Errorf("%d orders, validated at %v", ca.Orders.Load(), ca.HTTP.Counts())
 	}
-	c.mustRun(acmeHost+" valid in 89d", "certificates")
-	c.mustRun(acmeHost+" valid in 89d", "status")
-	c.mustRun(acmeHost+": certificate issued", "events")
+	c.MustRun(acmeHost+" valid in 89d", "certificates")
+	c.MustRun(acmeHost+" valid in 89d", "status")
+	c.MustRun(acmeHost+": certificate issued", "events")
 	if got := c.Metric(1, "quorate_acme_certificate_expiry_timestamp_seconds", acmeHost); int64(got) != cert.NotAfter.Unix() {
 		t.Errorf("the metric has the expiry time %f, want %d", got, cert.NotAfter.Unix())
 	}
@@ -49,7 +49,7 @@ func TestACMENewClusterSharesOneOrder(t *testing.T) {
 		c.KillReplica(i)
 	}
 	c.StartReplica(0)
-	if !c.awaitCertificate(nil).Equal(cert) {
+	if !c.AwaitCertificate(nil).Equal(cert) {
 		t.Error("the replica serves another certificate after its restart")
 	}
 }
@@ -81,7 +81,7 @@ func TestACMEWithTLSALPNAndExternalAccountBinding(t *testing.T) {
 		"traffic.listeners[1].tls.client_auth=require", "traffic.listeners[1].tls.client_ca_file="+clientCA)...)
 	var conn *tls.Conn
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the challenge", func() (err error) {
-		conn, err = tls.Dial("tcp", c.secure[0], &tls.Config{ServerName: acmeHost, NextProtos: []string{"acme-tls/1"}, InsecureSkipVerify: true})
+		conn, err = tls.Dial("tcp", c.Secure[0], &tls.Config{ServerName: acmeHost, NextProtos: []string{"acme-tls/1"}, InsecureSkipVerify: true})
 		return err
 	})
 	defer conn.Close()
@@ -90,7 +90,7 @@ func TestACMEWithTLSALPNAndExternalAccountBinding(t *testing.T) {
 		t.Errorf("a validation connection served a request: %q", response)
 	}
 	close(validate)
-	c.awaitCertificate(nil) // with TLS 1.3, the client completes the handshake before it is rejected
+	c.AwaitCertificate(nil) // with TLS 1.3, the client completes the handshake before it is rejected
 	if ca.Orders.Load() != 1 || len(ca.TLS.Counts()) != 3 || len(ca.HTTP.Counts()) != 0 {
 		t.Errorf("%d orders, validated at %v and %v", ca.Orders.Load(), ca.TLS.Counts(), ca.HTTP.Counts())
 	}
@@ -135,7 +135,7 @@ func TestACMENewLeaderResumesOrder(t *testing.T) {
 	second := c.LeaderIndex()
 	blocked.Store("none")
 	c.KillReplica(second)
-	c.awaitCertificate(nil)
+	c.AwaitCertificate(nil)
 	if ca.Orders.Load() != 1 {
 		t.Errorf("%d orders", ca.Orders.Load())
 	}
@@ -145,12 +145,12 @@ func TestACMEBacksOffWhileCAFails(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
 	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
-	cert := c.awaitCertificate(nil)
+	cert := c.AwaitCertificate(nil)
 
 	ca.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
-	c.mustRun("Ordering", "certificates", "renew", strings.ToUpper(acmeHost)+".")
-	down := c.awaitError("request to the CA failed")
-	c.checkServes(0, cert)
+	c.MustRun("Ordering", "certificates", "renew", strings.ToUpper(acmeHost)+".")
+	down := c.AwaitError("request to the CA failed")
+	c.CheckServes(0, cert)
 	if down.State != "failing" || down.RetryAt.Sub(*down.FailingSince) < 5*time.Second {
 		t.Errorf("while the CA is down: %+v", down)
 	}
@@ -164,7 +164,7 @@ func TestACMEBacksOffWhileCAFails(t *testing.T) {
 		}
 		return r.URL.Path == acmetest.NewOrderPath
 	})
-	limited := c.awaitError("rateLimited: too many certificates")
+	limited := c.AwaitError("rateLimited: too many certificates")
 	if time.Until(*limited.RetryAt) < 110*time.Minute {
 		t.Errorf("Retry-After was ignored: %+v", limited)
 	}
@@ -176,10 +176,10 @@ func TestACMEBacksOffWhileCAFails(t *testing.T) {
 	c.Must(err)
 	c.WriteFile(c.Secret, raftnode.NewSecret().Text()+"\n"+string(old))
 	c.StartAll()
-	c.awaitLogLines("private keys re-encrypted", 1, 0)
-	c.checkServes(0, cert)
-	c.mustRun("rateLimited: too many certificates; next attempt in 1h5", "status")
-	c.mustRun("rateLimited: too many certificates", "certificates")
+	c.AwaitLogLines("private keys re-encrypted", 1, 0)
+	c.CheckServes(0, cert)
+	c.MustRun("rateLimited: too many certificates; next attempt in 1h5", "status")
+	c.MustRun("rateLimited: too many certificates", "certificates")
 	if got := c.Status(0).Certificates[0]; !got.RetryAt.Equal(*limited.RetryAt) || ca.Requests.Load() != requests {
 		t.Errorf("after the restart: %d requests, %+v", ca.Requests.Load()-requests, got)
 	}
@@ -188,8 +188,8 @@ func TestACMEBacksOffWhileCAFails(t *testing.T) {
 	}
 
 	ca.Intercept(nil)
-	c.mustRun("Ordering", "certificates", "renew", acmeHost)
-	c.awaitCertificate(cert)
+	c.MustRun("Ordering", "certificates", "renew", acmeHost)
+	c.AwaitCertificate(cert)
 	if got := c.Status(0).Certificates[0]; got.State != "valid" || got.Error != "" {
 		t.Errorf("after the renewal: %+v", got)
 	}
@@ -208,12 +208,12 @@ func TestACMEOperatorRenewsFailingOrderAndRotatesAccountKey(t *testing.T) {
 		return broken
 	})
 	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
-	first := c.awaitError("status 500")
-	c.mustRun("Ordering", "certificates", "renew", acmeHost)
+	first := c.AwaitError("status 500")
+	c.MustRun("Ordering", "certificates", "renew", acmeHost)
 	if got := c.Status(0).Certificates[0]; got.Failures > 0 {
 		t.Errorf("the failures of %+v are not reset: %+v", first, got)
 	}
-	cert := c.awaitCertificate(nil)
+	cert := c.AwaitCertificate(nil)
 
 	// A failed change to the account is reported by itself, and the account stays in use.
 	ca.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
@@ -222,17 +222,17 @@ func TestACMEOperatorRenewsFailingOrderAndRotatesAccountKey(t *testing.T) {
 		}
 		return r.URL.Path == acmetest.KeyChangePath
 	})
-	c.mustRun("Replacing", "certificates", "rotate-account-key")
-	c.awaitLogLines("ACME attempt failed", 2, 0)
+	c.MustRun("Replacing", "certificates", "rotate-account-key")
+	c.AwaitLogLines("ACME attempt failed", 2, 0)
 	for _, command := range []string{"status", "certificates"} {
-		c.mustRun("ACME account: replacing the account key failed: badPublicKey: no new keys today", command)
+		c.MustRun("ACME account: replacing the account key failed: badPublicKey: no new keys today", command)
 	}
 	if got := c.Status(0).Certificates[0]; got.State != "valid" {
 		t.Errorf("while the account has an error: %+v", got)
 	}
 	ca.Intercept(nil)
-	c.awaitLogLines("ACME account key replaced", 1, 0)
-	c.checkServes(0, cert)
+	c.AwaitLogLines("ACME account key replaced", 1, 0)
+	c.CheckServes(0, cert)
 }
 
 func TestACMETriesOtherChallengeAfterFailure(t *testing.T) {
@@ -243,7 +243,7 @@ func TestACMETriesOtherChallengeAfterFailure(t *testing.T) {
 		return false
 	})
 	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
-	c.awaitCertificate(nil)
+	c.AwaitCertificate(nil)
 	failures := c.LogLines(0, "ACME attempt failed")
 	if len(failures) != 1 || !strings.HasPrefix(failures[0]["error"].(string), "http-01 validation failed: connection: ") || ca.Orders.Load() != 2 {
 		t.Errorf("%d orders, with the failures %v", ca.Orders.Load(), failures)
@@ -257,7 +257,7 @@ func TestACMEListenerFallsBackToFiles(t *testing.T) {
 	c := startACMECluster(t, ca, 1, "traffic.listeners[1].tls.cert_file="+certFile, "traffic.listeners[1].tls.key_file="+keyFile,
 		"shared.acme.directory="+ca.Directory)
 	servesFile := func(name string) bool {
-		conn, err := tls.Dial("tcp", c.secure[0], &tls.Config{ServerName: name, InsecureSkipVerify: true})
+		conn, err := tls.Dial("tcp", c.Secure[0], &tls.Config{ServerName: name, InsecureSkipVerify: true})
 		c.Must(err)
 		defer conn.Close()
 		return len(conn.ConnectionState().PeerCertificates[0].DNSNames) == 2
@@ -267,26 +267,26 @@ func TestACMEListenerFallsBackToFiles(t *testing.T) {
 	}
 	shared := filepath.Join(c.Dir, "shared.yaml")
 	c.WriteFile(shared, "shared: {acme: {hosts: ["+acmeHost+"], accept_terms: true}}")
-	c.mustRun("shared.acme.hosts", "config", "apply", shared)
-	c.awaitCertificate(nil)
+	c.MustRun("shared.acme.hosts", "config", "apply", shared)
+	c.AwaitCertificate(nil)
 	if servesFile(strings.ToUpper(acmeHost)) || !servesFile("other.example.test") {
 		t.Error("want the ACME certificate for its host, and the file for other names")
 	}
-	c.mustRun(acmeHost+", other.example.test expiring", "certificates")
+	c.MustRun(acmeHost+", other.example.test expiring", "certificates")
 
 	// The CA ignores the query, which makes its directory look like that of a staging environment.
 	c.WriteFile(shared, "shared: {acme: {directory: '"+ca.Directory+"?staging'}}")
-	c.mustRun("shared.acme.directory", "config", "apply", shared)
-	c.awaitLogLines("certificate issued", 2, 0)
+	c.MustRun("shared.acme.directory", "config", "apply", shared)
+	c.AwaitLogLines("certificate issued", 2, 0)
 	if !servesFile(acmeHost) {
 		t.Error("a staging certificate has replaced a valid file")
 	}
 	c.WriteFile(shared, "shared: {acme: {directory: '"+ca.Directory+"'}}")
-	c.mustRun("shared.acme.directory", "config", "apply", shared)
-	c.awaitCertificate(nil)
+	c.MustRun("shared.acme.directory", "config", "apply", shared)
+	c.AwaitCertificate(nil)
 
 	c.WriteFile(shared, "shared: {acme: {hosts: []}}")
-	c.mustRun("shared.acme.hosts", "config", "apply", shared)
+	c.MustRun("shared.acme.hosts", "config", "apply", shared)
 	if !servesFile(acmeHost) {
 		t.Error("the certificate of a removed host is still served")
 	}
@@ -297,7 +297,7 @@ func TestACMECertificateOnATCPListener(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
 	c := startACMECluster(t, ca, 1, acmeSettings(ca, "traffic.listeners[1].balancer=mqtt")...)
-	c.awaitCertificate(nil)
+	c.AwaitCertificate(nil)
 	if len(ca.HTTP.Counts()) != 1 {
 		t.Errorf("validated at %v and %v", ca.HTTP.Counts(), ca.TLS.Counts())
 	}

@@ -24,8 +24,8 @@ const acmeHost = "shop.example.test"
 // validation requests of a CA in turn.
 type acmeCluster struct {
 	*e2ekit.Cluster
-	ca     *acmetest.CA
-	secure []string // addresses of the TLS listeners
+	CA     *acmetest.CA
+	Secure []string // addresses of the TLS listeners
 }
 
 // acmeSettings returns the shared settings that order a certificate for acmeHost.
@@ -36,30 +36,30 @@ func acmeSettings(ca *acmetest.CA, more ...string) []string {
 
 func startACMECluster(t *testing.T, ca *acmetest.CA, replicas int, set ...string) *acmeCluster {
 	t.Helper()
-	c := &acmeCluster{ca: ca, Cluster: e2ekit.NewCluster(t, localcluster.Config{Replicas: replicas, Set: append(set, "acme.ca_file="+ca.CAFile)})}
+	c := &acmeCluster{CA: ca, Cluster: e2ekit.NewCluster(t, localcluster.Config{Replicas: replicas, Set: append(set, "acme.ca_file="+ca.CAFile)})}
 	if replicas == 1 { // a standalone replica has no cluster secret
 		c.Set = append(c.Set, "acme.key_file="+c.Secret)
 	}
 	for _, r := range c.Replicas {
 		address := e2ekit.FreeAddress(t)
-		c.secure = append(c.secure, address)
+		c.Secure = append(c.Secure, address)
 		r.Command = func(cmd *exec.Cmd) {
 			cmd.Args = append(cmd.Args, "--set", "traffic.listeners[1].address="+address, "--set", "traffic.listeners[1].tls.acme=true")
 		}
 	}
 	plain, _ := c.Addresses()
 	ca.HTTP.SetTargets(plain...)
-	ca.TLS.SetTargets(c.secure...)
+	ca.TLS.SetTargets(c.Secure...)
 	c.StartAll()
-	c.awaitLogLines("log version raised", 1, 0)
+	c.AwaitLogLines("log version raised", 1, 0)
 	return c
 }
 
-// served returns the verified certificate that replica i presents for acmeHost.
-func (c *acmeCluster) served(i int) (*x509.Certificate, error) { return c.servedFor(i, acmeHost) }
+// Served returns the verified certificate that replica i presents for acmeHost.
+func (c *acmeCluster) Served(i int) (*x509.Certificate, error) { return c.ServedFor(i, acmeHost) }
 
-func (c *acmeCluster) servedFor(i int, host string) (*x509.Certificate, error) {
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: e2ekit.Timeout}, "tcp", c.secure[i], &tls.Config{ServerName: host, RootCAs: c.ca.Roots})
+func (c *acmeCluster) ServedFor(i int, host string) (*x509.Certificate, error) {
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: e2ekit.Timeout}, "tcp", c.Secure[i], &tls.Config{ServerName: host, RootCAs: c.CA.Roots})
 	if err != nil {
 		return nil, err
 	}
@@ -67,9 +67,9 @@ func (c *acmeCluster) servedFor(i int, host string) (*x509.Certificate, error) {
 	return conn.ConnectionState().PeerCertificates[0], nil
 }
 
-// awaitCertificate waits until all running replicas serve the same certificate, other than the old
+// AwaitCertificate waits until all running replicas serve the same certificate, other than the old
 // one, which can be nil.
-func (c *acmeCluster) awaitCertificate(old *x509.Certificate) (cert *x509.Certificate) {
+func (c *acmeCluster) AwaitCertificate(old *x509.Certificate) (cert *x509.Certificate) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "a new certificate on all replicas", func() error {
 		cert = nil
@@ -77,7 +77,7 @@ func (c *acmeCluster) awaitCertificate(old *x509.Certificate) (cert *x509.Certif
 			if !r.Running() {
 				continue
 			}
-			got, err := c.served(i)
+			got, err := c.Served(i)
 			if err != nil {
 				return err
 			}
@@ -91,16 +91,16 @@ func (c *acmeCluster) awaitCertificate(old *x509.Certificate) (cert *x509.Certif
 	return cert
 }
 
-// checkServes fails the test unless replica i serves the given certificate.
-func (c *acmeCluster) checkServes(i int, want *x509.Certificate) {
+// CheckServes fails the test unless replica i serves the given certificate.
+func (c *acmeCluster) CheckServes(i int, want *x509.Certificate) {
 	c.T.Helper()
-	if got, err := c.served(i); err != nil || !got.Equal(want) {
+	if got, err := c.Served(i); err != nil || !got.Equal(want) {
 		c.T.Errorf("%s does not serve the certificate %x: %v", c.Replicas[i].Name, want.SerialNumber, err)
 	}
 }
 
-// awaitError waits until the first replica reports an error with the given text for acmeHost.
-func (c *acmeCluster) awaitError(text string) (cert api.Certificate) {
+// AwaitError waits until the first replica reports an error with the given text for acmeHost.
+func (c *acmeCluster) AwaitError(text string) (cert api.Certificate) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the error "+text, func() error {
 		if cert = c.Status(0).Certificates[0]; !strings.Contains(cert.Error, text) {
@@ -111,26 +111,26 @@ func (c *acmeCluster) awaitError(text string) (cert api.Certificate) {
 	return cert
 }
 
-// mustRun runs a command against the first replica, and checks that its output, with any line
+// MustRun runs a command against the first replica, and checks that its output, with any line
 // breaks removed, contains the wanted text.
-func (c *acmeCluster) mustRun(want string, args ...string) {
+func (c *acmeCluster) MustRun(want string, args ...string) {
 	c.T.Helper()
 	if code, out, errors := c.RunCLI(0, args...); code != 0 || !strings.Contains(strings.Join(strings.Fields(out+errors), " "), want) {
 		c.T.Fatalf("%v: exit code %d, want %q in:\n%s%s", args, code, want, out, errors)
 	}
 }
 
-// reload sends SIGHUP to replica i, and returns the next log line with the given message.
-func (c *acmeCluster) reload(i int, message string) map[string]any {
+// Reload sends SIGHUP to replica i, and returns the next log line with the given message.
+func (c *acmeCluster) Reload(i int, message string) map[string]any {
 	c.T.Helper()
 	before := len(c.LogLines(i, message))
 	c.Must(c.Replicas[i].Process().Signal(syscall.SIGHUP))
-	c.awaitLogLines(message, before+1, i)
+	c.AwaitLogLines(message, before+1, i)
 	return c.LogLines(i, message)[before]
 }
 
-// awaitLogLines waits until the given replicas have logged a message n times in total.
-func (c *acmeCluster) awaitLogLines(message string, n int, replicas ...int) {
+// AwaitLogLines waits until the given replicas have logged a message n times in total.
+func (c *acmeCluster) AwaitLogLines(message string, n int, replicas ...int) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, message, func() error {
 		count := 0

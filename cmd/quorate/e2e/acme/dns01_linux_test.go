@@ -26,11 +26,14 @@ const (
 	foreignRecord = "_acme-challenge TXT foreign"
 )
 
+// A dnsCluster is a cluster that orders the wildcard and its apex.
+type dnsCluster struct{ *acmeCluster }
+
 // startDNSCluster starts replicas that order the wildcard and its apex. The CA validates at caServer.
-func startDNSCluster(t *testing.T, replicas int, caServer *bind, set ...string) *acmeCluster {
+func startDNSCluster(t *testing.T, replicas int, caServer *bind, set ...string) dnsCluster {
 	ca := acmetest.Start(t, acmetest.Options{DNSServer: caServer.address()})
 	shared := acmeSettings(ca, "shared.acme.hosts="+wildcardHost+","+siteZone, "shared.acme.challenges=dns-01")
-	return startACMECluster(t, ca, replicas, append(shared, set...)...)
+	return dnsCluster{startACMECluster(t, ca, replicas, append(shared, set...)...)}
 }
 
 func updateSettings(primary *bind) []string {
@@ -38,7 +41,7 @@ func updateSettings(primary *bind) []string {
 }
 
 // awaitBothNames waits until all running replicas serve the wildcard and its apex, and returns the serial numbers.
-func (c *acmeCluster) awaitBothNames() (serials string) {
+func (c dnsCluster) awaitBothNames() (serials string) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout+time.Minute, "both certificates on all replicas", func() error {
 		for i, r := range c.Replicas {
@@ -47,7 +50,7 @@ func (c *acmeCluster) awaitBothNames() (serials string) {
 			}
 			serials = ""
 			for _, host := range []string{"www." + siteZone, siteZone} {
-				cert, err := c.servedFor(i, host)
+				cert, err := c.ServedFor(i, host)
 				if err != nil {
 					return fmt.Errorf("%s: %w; the status has %+v", r.Name, err, c.Status(i).Certificates)
 				}
@@ -59,9 +62,9 @@ func (c *acmeCluster) awaitBothNames() (serials string) {
 	return serials
 }
 
-func (c *acmeCluster) wantOrders(want int64) {
+func (c dnsCluster) wantOrders(want int64) {
 	c.T.Helper()
-	if got := c.ca.Orders.Load(); got != want {
+	if got := c.CA.Orders.Load(); got != want {
 		c.T.Errorf("the CA has received %d orders, want %d", got, want)
 	}
 }
@@ -103,13 +106,13 @@ func TestCheckDNS01WildcardAndApex(t *testing.T) {
 			first := c.awaitBothNames()
 			primary.awaitValues(0)
 			c.wantOrders(2)
-			c.mustRun(wildcardHost+" valid in 89d", "certificates")
-			c.mustRun(wildcardHost+": certificate issued", "events")
+			c.MustRun(wildcardHost+" valid in 89d", "certificates")
+			c.MustRun(wildcardHost+": certificate issued", "events")
 			if problems := c.Status(0).Problems; len(problems) > 0 {
 				t.Errorf("the status has %+v", problems)
 			}
 
-			c.mustRun("Ordering", "certificates", "renew", "*.SHOP.example")
+			c.MustRun("Ordering", "certificates", "renew", "*.SHOP.example")
 			testenv.EventuallyWithin(t, time.Minute, "the renewal", func() bool { return c.awaitBothNames() != first })
 			primary.awaitValues(0)
 		})
@@ -148,8 +151,8 @@ func TestCheckDNS01SplitHorizon(t *testing.T) {
 	t.Parallel()
 	public, internal := startPrimary(t, nil), startPrimary(t, nil)
 	c := startDNSCluster(t, 1, public, append(updateSettings(public), "acme.dns.resolvers="+internal.ip, "acme.dns.propagation_timeout=1s")...)
-	c.awaitError(challengeName + " is not visible after 1s: ns0." + siteZone + " (" + internal.address() + ") responded with NXDOMAIN")
-	c.awaitError("set acme.dns.resolvers")
+	c.AwaitError(challengeName + " is not visible after 1s: ns0." + siteZone + " (" + internal.address() + ") responded with NXDOMAIN")
+	c.AwaitError("set acme.dns.resolvers")
 
 	c.Set = append(c.Set, "acme.dns.resolvers="+public.ip)
 	c.StopReplica(0)
@@ -175,7 +178,7 @@ func TestCheckDNS01LeaderIsKilled(t *testing.T) {
 		return holds
 	})
 	set := acmeSettings(ca, "shared.acme.hosts="+wildcardHost+","+siteZone, "shared.acme.challenges=dns-01")
-	c := startACMECluster(t, ca, 3, append(set, updateSettings(primary)...)...)
+	c := dnsCluster{startACMECluster(t, ca, 3, append(set, updateSettings(primary)...)...)}
 	primary.awaitValues(3)
 	leader := c.LeaderIndex()
 	c.KillReplica(leader)
@@ -191,12 +194,12 @@ func TestCheckDNS01LeaderIsKilled(t *testing.T) {
 
 // renewUntilChallenged renews the wildcard until an attempt fails, and returns the serial numbers and the number of
 // orders before that. One order in a hundred needs no challenge, because Pebble reuses an authorization.
-func (c *acmeCluster) renewUntilChallenged() (serials string, orders int64) {
+func (c dnsCluster) renewUntilChallenged() (serials string, orders int64) {
 	c.T.Helper()
 	hasFailed := func() bool { return c.Status(0).Certificates[0].Failures > 0 }
 	for range 5 {
-		serials, orders = c.awaitBothNames(), c.ca.Orders.Load()
-		c.mustRun("Ordering", "certificates", "renew", wildcardHost)
+		serials, orders = c.awaitBothNames(), c.CA.Orders.Load()
+		c.MustRun("Ordering", "certificates", "renew", wildcardHost)
 		testenv.EventuallyWithin(c.T, time.Minute, "the result", func() bool { return hasFailed() || c.awaitBothNames() != serials })
 		if hasFailed() {
 			return serials, orders
@@ -245,7 +248,7 @@ func TestCheckDNS01Faults(t *testing.T) {
 
 			f.begin(primary, script)
 			old, orders := c.renewUntilChallenged()
-			failing := c.awaitError(challengeName)
+			failing := c.AwaitError(challengeName)
 			_, output, _ := c.RunCLI(0, "status")
 			status := strings.Join(strings.Fields(output), " ")
 			isMissing := func(text string) bool { return !strings.Contains(status, text) }

@@ -29,9 +29,9 @@ func TestACMEPrivateKeysAreNeverInClear(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
 	c := startACMECluster(t, ca, 3, acmeSettings(ca, "log.level=debug", "cluster.snapshot_threshold=1")...)
-	cert := c.awaitCertificate(nil)
+	cert := c.AwaitCertificate(nil)
 	backup, bundle := filepath.Join(c.Dir, "backup"), filepath.Join(c.Dir, "bundle.tar.gz")
-	c.mustRun("", "backup", backup)
+	c.MustRun("", "backup", backup)
 	c.RunCLI(0, "doctor", "--bundle", bundle)
 
 	places := untar(t, bundle)
@@ -133,34 +133,34 @@ func TestACMECertificateSurvivesSecretRotation(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
 	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
-	cert := c.awaitCertificate(nil)
+	cert := c.AwaitCertificate(nil)
 	text, err := os.ReadFile(c.Secret)
 	c.Must(err)
 	old, fresh := string(text), raftnode.NewSecret().Text()+"\n"
 	for _, secrets := range []string{old + fresh, fresh + old, fresh} {
 		if secrets == fresh {
-			c.awaitReencryption()
+			awaitReencryption(c)
 		}
 		c.WriteFile(c.Secret, secrets)
 		for i := range c.Replicas {
-			c.reload(i, "configuration reloaded")
-			c.checkServes(i, cert)
+			c.Reload(i, "configuration reloaded")
+			c.CheckServes(i, cert)
 		}
 	}
 	i := c.FollowerIndex()
 	c.StopReplica(i)
 	c.StartReplica(i)
 	c.AwaitHealthy(0, 1, 2)
-	c.checkServes(i, cert)
+	c.CheckServes(i, cert)
 	if ca.Orders.Load() != 1 {
 		t.Errorf("%d orders", ca.Orders.Load())
 	}
 }
 
 // awaitReencryption waits until the leader has re-encrypted the keys and all replicas have applied that.
-func (c *acmeCluster) awaitReencryption() {
+func awaitReencryption(c *acmeCluster) {
 	c.T.Helper()
-	c.awaitLogLines("private keys re-encrypted", 1, 0, 1, 2)
+	c.AwaitLogLines("private keys re-encrypted", 1, 0, 1, 2)
 	c.CheckSameState()
 }
 
@@ -168,37 +168,37 @@ func TestACMESecretInUseCannotBeDropped(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
 	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
-	cert := c.awaitCertificate(nil)
+	cert := c.AwaitCertificate(nil)
 	c.ExpectedError = "configuration not reloaded"
 	c.WriteFile(c.Secret, raftnode.NewSecret().Text()+"\n")
-	if line := c.reload(0, c.ExpectedError); !strings.Contains(fmt.Sprint(line["errors"]), "still encrypts ACME private keys") {
+	if line := c.Reload(0, c.ExpectedError); !strings.Contains(fmt.Sprint(line["errors"]), "still encrypts ACME private keys") {
 		t.Errorf("replacing the only secret: %v", line)
 	}
-	c.checkServes(0, cert)
+	c.CheckServes(0, cert)
 }
 
 func TestACMERestoreIntoNewCluster(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
 	first := startACMECluster(t, ca, 1, acmeSettings(ca)...)
-	cert := first.awaitCertificate(nil)
+	cert := first.AwaitCertificate(nil)
 	backup := filepath.Join(first.Dir, "backup")
-	first.mustRun("", "backup", backup)
+	first.MustRun("", "backup", backup)
 	first.StopReplica(0)
 
 	// With the old secret in acme.key_file, a cluster keeps the certificate.
 	same := startACMECluster(t, ca, 3, "acme.key_file="+first.Secret)
-	same.mustRun("+ certificate of "+acmeHost, "restore", backup, "--yes")
-	same.awaitReencryption()
-	if !same.awaitCertificate(nil).Equal(cert) || ca.Orders.Load() != 1 {
+	same.MustRun("+ certificate of "+acmeHost, "restore", backup, "--yes")
+	awaitReencryption(same)
+	if !same.AwaitCertificate(nil).Equal(cert) || ca.Orders.Load() != 1 {
 		t.Errorf("with the old secret: %d orders", ca.Orders.Load())
 	}
 	same.Must(same.Close())
 
 	other := startACMECluster(t, ca, 1)
-	other.mustRun(acmeHost+": its key is encrypted with another secret, so it will be ordered again", "restore", backup, "--yes")
-	other.awaitCertificate(cert)
-	other.awaitLogLines("ordering the certificate again", 1, 0)
+	other.MustRun(acmeHost+": its key is encrypted with another secret, so it will be ordered again", "restore", backup, "--yes")
+	other.AwaitCertificate(cert)
+	other.AwaitLogLines("ordering the certificate again", 1, 0)
 	if ca.Orders.Load() != 2 {
 		t.Errorf("with another secret: %d orders", ca.Orders.Load())
 	}

@@ -26,7 +26,7 @@ import (
 func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 	ca := acmetest.Start(t, acmetest.Options{Validity: time.Minute})
 	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
-	c.awaitCertificate(nil)
+	c.AwaitCertificate(nil)
 	minutes := testenv.IfShort(2, 10)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(minutes)*time.Minute)
 	var clients sync.WaitGroup
@@ -40,7 +40,7 @@ func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 		clients.Go(func() {
 			for syncutil.Sleep(ctx, 50*time.Millisecond) == nil {
 				before := killings[i].Load()
-				cert, err := c.served(i)
+				cert, err := c.Served(i)
 				if err == nil {
 					handshakes.Add(1)
 					serials.Store(cert.SerialNumber.String(), true)
@@ -79,12 +79,12 @@ func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 		c.KillReplica(i)
 		killings[i].Add(1)
 		kills++
-		current, err := c.served((i + 1) % len(c.Replicas))
+		current, err := c.Served((i + 1) % len(c.Replicas))
 		c.Must(err)
 		c.StartReplica(i)
 		c.AwaitHealthy(0, 1, 2)
 		if isDuringOrder {
-			c.awaitCertificate(current)
+			c.AwaitCertificate(current)
 		}
 	}
 	clients.Wait()
