@@ -681,7 +681,7 @@ changes:
     suites: [check-sites, check-zones]
   - {subject: Its tests, paths: ['proxy/check_*', proxy/queue_check_test.go, proxy/testdata], suites: [check-interop, check-protocols]}
   - {subject: Its tests, paths: ['**/latency_check_test.go', cmd/quorate/e2e/interop/tomcat_outlier_test.go], suites: [check-latency]}
-  - {subject: Its tests, paths: [cmd/quorate/e2e/acme], suites: [test-e2e, check-acme, check-dns-01]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/acme, test/acmecluster], suites: [test-e2e, check-acme, check-dns-01]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, test/bystander], suites: [check-bystanders]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/console], suites: [check-console]}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/acmecluster"
 	"github.com/quorate/quorate/test/acmetest"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/testcert"
@@ -25,16 +26,16 @@ func TestACMENewClusterSharesOneOrder(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
 	began := time.Now()
-	c := startACMECluster(t, ca, 3, acmeSettings(ca, "traffic.listeners[0].redirect_to_https=true", "shared.rules[0].action=reject")...)
+	c := acmecluster.Start(t, ca, 3, acmecluster.Settings(ca, "traffic.listeners[0].redirect_to_https=true", "shared.rules[0].action=reject")...)
 	cert := c.AwaitCertificate(nil)
 	t.Logf("figure: three new replicas serve the same certificate %s after their start, with %d order", time.Since(began).Round(time.Millisecond), ca.Orders.Load())
 	if ca.Orders.Load() != 1 || len(ca.HTTP.Counts()) != 3 {
 		t.Errorf("%d orders, validated at %v", ca.Orders.Load(), ca.HTTP.Counts())
 	}
-	c.MustRun(acmeHost+" valid in 89d", "certificates")
-	c.MustRun(acmeHost+" valid in 89d", "status")
-	c.MustRun(acmeHost+": certificate issued", "events")
-	if got := c.Metric(1, "quorate_acme_certificate_expiry_timestamp_seconds", acmeHost); int64(got) != cert.NotAfter.Unix() {
+	c.MustRun(acmecluster.Host+" valid in 89d", "certificates")
+	c.MustRun(acmecluster.Host+" valid in 89d", "status")
+	c.MustRun(acmecluster.Host+": certificate issued", "events")
+	if got := c.Metric(1, "quorate_acme_certificate_expiry_timestamp_seconds", acmecluster.Host); int64(got) != cert.NotAfter.Unix() {
 		t.Errorf("the metric has the expiry time %f, want %d", got, cert.NotAfter.Unix())
 	}
 	if status, _, err := e2ekit.Get(c.Replicas[0].Traffic, "/.well-known/acme-challenge/unknown", ""); status != http.StatusPermanentRedirect {
@@ -77,15 +78,15 @@ func TestACMEWithTLSALPNAndExternalAccountBinding(t *testing.T) {
 		}
 		return false
 	})
-	c := startACMECluster(t, ca, 3, acmeSettings(ca, "shared.acme.challenges=tls-alpn-01", "shared.acme.eab_key_id="+acmetest.EABKeyID, "acme.eab_key_file="+keyFile,
+	c := acmecluster.Start(t, ca, 3, acmecluster.Settings(ca, "shared.acme.challenges=tls-alpn-01", "shared.acme.eab_key_id="+acmetest.EABKeyID, "acme.eab_key_file="+keyFile,
 		"traffic.listeners[1].tls.client_auth=require", "traffic.listeners[1].tls.client_ca_file="+clientCA)...)
 	var conn *tls.Conn
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the challenge", func() (err error) {
-		conn, err = tls.Dial("tcp", c.Secure[0], &tls.Config{ServerName: acmeHost, NextProtos: []string{"acme-tls/1"}, InsecureSkipVerify: true})
+		conn, err = tls.Dial("tcp", c.Secure[0], &tls.Config{ServerName: acmecluster.Host, NextProtos: []string{"acme-tls/1"}, InsecureSkipVerify: true})
 		return err
 	})
 	defer conn.Close()
-	io.WriteString(conn, "GET / HTTP/1.1\r\nHost: "+acmeHost+"\r\nConnection: close\r\n\r\n")
+	io.WriteString(conn, "GET / HTTP/1.1\r\nHost: "+acmecluster.Host+"\r\nConnection: close\r\n\r\n")
 	if response, _ := io.ReadAll(conn); len(response) > 0 {
 		t.Errorf("a validation connection served a request: %q", response)
 	}
@@ -113,7 +114,7 @@ func TestACMENewLeaderResumesOrder(t *testing.T) {
 		<-r.Context().Done()
 		return true
 	})
-	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
+	c := acmecluster.Start(t, ca, 3, acmecluster.Settings(ca)...)
 	awaitBlockedRequest := func() {
 		t.Helper()
 		for prefix := ""; prefix != blocked.Load(); {
@@ -144,11 +145,11 @@ func TestACMENewLeaderResumesOrder(t *testing.T) {
 func TestACMEBacksOffWhileCAFails(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
-	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
+	c := acmecluster.Start(t, ca, 1, acmecluster.Settings(ca)...)
 	cert := c.AwaitCertificate(nil)
 
 	ca.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
-	c.MustRun("Ordering", "certificates", "renew", strings.ToUpper(acmeHost)+".")
+	c.MustRun("Ordering", "certificates", "renew", strings.ToUpper(acmecluster.Host)+".")
 	down := c.AwaitError("request to the CA failed")
 	c.CheckServes(0, cert)
 	if down.State != "failing" || down.RetryAt.Sub(*down.FailingSince) < 5*time.Second {
@@ -188,7 +189,7 @@ func TestACMEBacksOffWhileCAFails(t *testing.T) {
 	}
 
 	ca.Intercept(nil)
-	c.MustRun("Ordering", "certificates", "renew", acmeHost)
+	c.MustRun("Ordering", "certificates", "renew", acmecluster.Host)
 	c.AwaitCertificate(cert)
 	if got := c.Status(0).Certificates[0]; got.State != "valid" || got.Error != "" {
 		t.Errorf("after the renewal: %+v", got)
@@ -207,9 +208,9 @@ func TestACMEOperatorRenewsFailingOrderAndRotatesAccountKey(t *testing.T) {
 		}
 		return broken
 	})
-	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
+	c := acmecluster.Start(t, ca, 1, acmecluster.Settings(ca)...)
 	first := c.AwaitError("status 500")
-	c.MustRun("Ordering", "certificates", "renew", acmeHost)
+	c.MustRun("Ordering", "certificates", "renew", acmecluster.Host)
 	if got := c.Status(0).Certificates[0]; got.Failures > 0 {
 		t.Errorf("the failures of %+v are not reset: %+v", first, got)
 	}
@@ -242,7 +243,7 @@ func TestACMETriesOtherChallengeAfterFailure(t *testing.T) {
 		ca.HTTP.SetTargets() // port 80 is unreachable
 		return false
 	})
-	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
+	c := acmecluster.Start(t, ca, 1, acmecluster.Settings(ca)...)
 	c.AwaitCertificate(nil)
 	failures := c.LogLines(0, "ACME attempt failed")
 	if len(failures) != 1 || !strings.HasPrefix(failures[0]["error"].(string), "http-01 validation failed: connection: ") || ca.Orders.Load() != 2 {
@@ -253,8 +254,8 @@ func TestACMETriesOtherChallengeAfterFailure(t *testing.T) {
 func TestACMEListenerFallsBackToFiles(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
-	certFile, keyFile := e2ekit.WriteCertificate(t, acmeHost, "other.example.test")
-	c := startACMECluster(t, ca, 1, "traffic.listeners[1].tls.cert_file="+certFile, "traffic.listeners[1].tls.key_file="+keyFile,
+	certFile, keyFile := e2ekit.WriteCertificate(t, acmecluster.Host, "other.example.test")
+	c := acmecluster.Start(t, ca, 1, "traffic.listeners[1].tls.cert_file="+certFile, "traffic.listeners[1].tls.key_file="+keyFile,
 		"shared.acme.directory="+ca.Directory)
 	servesFile := func(name string) bool {
 		conn, err := tls.Dial("tcp", c.Secure[0], &tls.Config{ServerName: name, InsecureSkipVerify: true})
@@ -262,23 +263,23 @@ func TestACMEListenerFallsBackToFiles(t *testing.T) {
 		defer conn.Close()
 		return len(conn.ConnectionState().PeerCertificates[0].DNSNames) == 2
 	}
-	if !servesFile(acmeHost) || ca.Requests.Load() > 0 {
+	if !servesFile(acmecluster.Host) || ca.Requests.Load() > 0 {
 		t.Errorf("without hosts: %d requests to the CA, or the file is not served", ca.Requests.Load())
 	}
 	shared := filepath.Join(c.Dir, "shared.yaml")
-	c.WriteFile(shared, "shared: {acme: {hosts: ["+acmeHost+"], accept_terms: true}}")
+	c.WriteFile(shared, "shared: {acme: {hosts: ["+acmecluster.Host+"], accept_terms: true}}")
 	c.MustRun("shared.acme.hosts", "config", "apply", shared)
 	c.AwaitCertificate(nil)
-	if servesFile(strings.ToUpper(acmeHost)) || !servesFile("other.example.test") {
+	if servesFile(strings.ToUpper(acmecluster.Host)) || !servesFile("other.example.test") {
 		t.Error("want the ACME certificate for its host, and the file for other names")
 	}
-	c.MustRun(acmeHost+", other.example.test expiring", "certificates")
+	c.MustRun(acmecluster.Host+", other.example.test expiring", "certificates")
 
 	// The CA ignores the query, which makes its directory look like that of a staging environment.
 	c.WriteFile(shared, "shared: {acme: {directory: '"+ca.Directory+"?staging'}}")
 	c.MustRun("shared.acme.directory", "config", "apply", shared)
 	c.AwaitLogLines("certificate issued", 2, 0)
-	if !servesFile(acmeHost) {
+	if !servesFile(acmecluster.Host) {
 		t.Error("a staging certificate has replaced a valid file")
 	}
 	c.WriteFile(shared, "shared: {acme: {directory: '"+ca.Directory+"'}}")
@@ -287,7 +288,7 @@ func TestACMEListenerFallsBackToFiles(t *testing.T) {
 
 	c.WriteFile(shared, "shared: {acme: {hosts: []}}")
 	c.MustRun("shared.acme.hosts", "config", "apply", shared)
-	if !servesFile(acmeHost) {
+	if !servesFile(acmecluster.Host) {
 		t.Error("the certificate of a removed host is still served")
 	}
 }
@@ -296,7 +297,7 @@ func TestACMEListenerFallsBackToFiles(t *testing.T) {
 func TestACMECertificateOnATCPListener(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
-	c := startACMECluster(t, ca, 1, acmeSettings(ca, "traffic.listeners[1].balancer=mqtt")...)
+	c := acmecluster.Start(t, ca, 1, acmecluster.Settings(ca, "traffic.listeners[1].balancer=mqtt")...)
 	c.AwaitCertificate(nil)
 	if len(ca.HTTP.Counts()) != 1 {
 		t.Errorf("validated at %v and %v", ca.HTTP.Counts(), ca.TLS.Counts())

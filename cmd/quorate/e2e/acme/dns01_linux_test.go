@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/test/acmecluster"
 	"github.com/quorate/quorate/test/acmetest"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/testenv"
@@ -27,13 +28,13 @@ const (
 )
 
 // A dnsCluster is a cluster that orders the wildcard and its apex.
-type dnsCluster struct{ *acmeCluster }
+type dnsCluster struct{ *acmecluster.Cluster }
 
 // startDNSCluster starts replicas that order the wildcard and its apex. The CA validates at caServer.
 func startDNSCluster(t *testing.T, replicas int, caServer *bind, set ...string) dnsCluster {
 	ca := acmetest.Start(t, acmetest.Options{DNSServer: caServer.address()})
-	shared := acmeSettings(ca, "shared.acme.hosts="+wildcardHost+","+siteZone, "shared.acme.challenges=dns-01")
-	return dnsCluster{startACMECluster(t, ca, replicas, append(shared, set...)...)}
+	shared := acmecluster.Settings(ca, "shared.acme.hosts="+wildcardHost+","+siteZone, "shared.acme.challenges=dns-01")
+	return dnsCluster{acmecluster.Start(t, ca, replicas, append(shared, set...)...)}
 }
 
 func updateSettings(primary *bind) []string {
@@ -177,8 +178,8 @@ func TestCheckDNS01LeaderIsKilled(t *testing.T) {
 		}
 		return holds
 	})
-	set := acmeSettings(ca, "shared.acme.hosts="+wildcardHost+","+siteZone, "shared.acme.challenges=dns-01")
-	c := dnsCluster{startACMECluster(t, ca, 3, append(set, updateSettings(primary)...)...)}
+	set := acmecluster.Settings(ca, "shared.acme.hosts="+wildcardHost+","+siteZone, "shared.acme.challenges=dns-01")
+	c := dnsCluster{acmecluster.Start(t, ca, 3, append(set, updateSettings(primary)...)...)}
 	primary.awaitValues(3)
 	leader := c.LeaderIndex()
 	c.KillReplica(leader)

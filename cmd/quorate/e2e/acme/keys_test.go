@@ -22,13 +22,14 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/acmecluster"
 	"github.com/quorate/quorate/test/acmetest"
 )
 
 func TestACMEPrivateKeysAreNeverInClear(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
-	c := startACMECluster(t, ca, 3, acmeSettings(ca, "log.level=debug", "cluster.snapshot_threshold=1")...)
+	c := acmecluster.Start(t, ca, 3, acmecluster.Settings(ca, "log.level=debug", "cluster.snapshot_threshold=1")...)
 	cert := c.AwaitCertificate(nil)
 	backup, bundle := filepath.Join(c.Dir, "backup"), filepath.Join(c.Dir, "bundle.tar.gz")
 	c.MustRun("", "backup", backup)
@@ -70,7 +71,7 @@ func TestACMEPrivateKeysAreNeverInClear(t *testing.T) {
 	c.Must(err)
 	secrets, err := raftnode.ReadSecretFile(c.Secret)
 	c.Must(err)
-	for _, host := range []string{"", acmeHost} {
+	for _, host := range []string{"", acmecluster.Host} {
 		encrypted := saved.State.ACMERecord(host).Key
 		signer, err := autotls.NewKeyring(secrets[0]).Decrypt(host, encrypted)
 		c.Must(err)
@@ -132,7 +133,7 @@ func untar(t *testing.T, file string) map[string][]byte {
 func TestACMECertificateSurvivesSecretRotation(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
-	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
+	c := acmecluster.Start(t, ca, 3, acmecluster.Settings(ca)...)
 	cert := c.AwaitCertificate(nil)
 	text, err := os.ReadFile(c.Secret)
 	c.Must(err)
@@ -158,7 +159,7 @@ func TestACMECertificateSurvivesSecretRotation(t *testing.T) {
 }
 
 // awaitReencryption waits until the leader has re-encrypted the keys and all replicas have applied that.
-func awaitReencryption(c *acmeCluster) {
+func awaitReencryption(c *acmecluster.Cluster) {
 	c.T.Helper()
 	c.AwaitLogLines("private keys re-encrypted", 1, 0, 1, 2)
 	c.CheckSameState()
@@ -167,7 +168,7 @@ func awaitReencryption(c *acmeCluster) {
 func TestACMESecretInUseCannotBeDropped(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
-	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
+	c := acmecluster.Start(t, ca, 1, acmecluster.Settings(ca)...)
 	cert := c.AwaitCertificate(nil)
 	c.ExpectedError = "configuration not reloaded"
 	c.WriteFile(c.Secret, raftnode.NewSecret().Text()+"\n")
@@ -180,23 +181,23 @@ func TestACMESecretInUseCannotBeDropped(t *testing.T) {
 func TestACMERestoreIntoNewCluster(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
-	first := startACMECluster(t, ca, 1, acmeSettings(ca)...)
+	first := acmecluster.Start(t, ca, 1, acmecluster.Settings(ca)...)
 	cert := first.AwaitCertificate(nil)
 	backup := filepath.Join(first.Dir, "backup")
 	first.MustRun("", "backup", backup)
 	first.StopReplica(0)
 
 	// With the old secret in acme.key_file, a cluster keeps the certificate.
-	same := startACMECluster(t, ca, 3, "acme.key_file="+first.Secret)
-	same.MustRun("+ certificate of "+acmeHost, "restore", backup, "--yes")
+	same := acmecluster.Start(t, ca, 3, "acme.key_file="+first.Secret)
+	same.MustRun("+ certificate of "+acmecluster.Host, "restore", backup, "--yes")
 	awaitReencryption(same)
 	if !same.AwaitCertificate(nil).Equal(cert) || ca.Orders.Load() != 1 {
 		t.Errorf("with the old secret: %d orders", ca.Orders.Load())
 	}
 	same.Must(same.Close())
 
-	other := startACMECluster(t, ca, 1)
-	other.MustRun(acmeHost+": its key is encrypted with another secret, so it will be ordered again", "restore", backup, "--yes")
+	other := acmecluster.Start(t, ca, 1)
+	other.MustRun(acmecluster.Host+": its key is encrypted with another secret, so it will be ordered again", "restore", backup, "--yes")
 	other.AwaitCertificate(cert)
 	other.AwaitLogLines("ordering the certificate again", 1, 0)
 	if ca.Orders.Load() != 2 {

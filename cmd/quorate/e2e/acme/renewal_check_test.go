@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/test/acmecluster"
 	"github.com/quorate/quorate/test/acmetest"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -25,7 +26,7 @@ import (
 // such failures is longer than the 20 seconds that remain of a one-minute certificate.
 func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 	ca := acmetest.Start(t, acmetest.Options{Validity: time.Minute})
-	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
+	c := acmecluster.Start(t, ca, 3, acmecluster.Settings(ca)...)
 	c.AwaitCertificate(nil)
 	minutes := testenv.IfShort(2, 10)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(minutes)*time.Minute)

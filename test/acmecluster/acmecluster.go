@@ -1,6 +1,8 @@
 //go:build e2e || check
 
-package acme
+// Package acmecluster runs clusters of real quorate processes that order certificates from the CA
+// of the package acmetest.
+package acmecluster
 
 import (
 	"crypto/tls"
@@ -18,25 +20,27 @@ import (
 	"github.com/quorate/quorate/test/e2ekit"
 )
 
-const acmeHost = "shop.example.test"
+// Host is the name for which Settings orders a certificate.
+const Host = "shop.example.test"
 
-// An acmeCluster is a cluster whose replicas have a second listener with tls.acme, and receive the
+// A Cluster is a cluster whose replicas have a second listener with tls.acme, and receive the
 // validation requests of a CA in turn.
-type acmeCluster struct {
+type Cluster struct {
 	*e2ekit.Cluster
 	CA     *acmetest.CA
 	Secure []string // addresses of the TLS listeners
 }
 
-// acmeSettings returns the shared settings that order a certificate for acmeHost.
-func acmeSettings(ca *acmetest.CA, more ...string) []string {
-	return append([]string{"shared.acme.directory=" + ca.Directory, "shared.acme.hosts=" + acmeHost,
+// Settings returns the shared settings that order a certificate for Host.
+func Settings(ca *acmetest.CA, more ...string) []string {
+	return append([]string{"shared.acme.directory=" + ca.Directory, "shared.acme.hosts=" + Host,
 		"shared.acme.email=ops@example.test", "shared.acme.accept_terms=true"}, more...)
 }
 
-func startACMECluster(t *testing.T, ca *acmetest.CA, replicas int, set ...string) *acmeCluster {
+// Start starts the replicas with the given settings, and waits until the cluster can store orders.
+func Start(t *testing.T, ca *acmetest.CA, replicas int, set ...string) *Cluster {
 	t.Helper()
-	c := &acmeCluster{CA: ca, Cluster: e2ekit.NewCluster(t, localcluster.Config{Replicas: replicas, Set: append(set, "acme.ca_file="+ca.CAFile)})}
+	c := &Cluster{CA: ca, Cluster: e2ekit.NewCluster(t, localcluster.Config{Replicas: replicas, Set: append(set, "acme.ca_file="+ca.CAFile)})}
 	if replicas == 1 { // a standalone replica has no cluster secret
 		c.Set = append(c.Set, "acme.key_file="+c.Secret)
 	}
@@ -55,10 +59,11 @@ func startACMECluster(t *testing.T, ca *acmetest.CA, replicas int, set ...string
 	return c
 }
 
-// Served returns the verified certificate that replica i presents for acmeHost.
-func (c *acmeCluster) Served(i int) (*x509.Certificate, error) { return c.ServedFor(i, acmeHost) }
+// Served returns the verified certificate that replica i presents for Host.
+func (c *Cluster) Served(i int) (*x509.Certificate, error) { return c.ServedFor(i, Host) }
 
-func (c *acmeCluster) ServedFor(i int, host string) (*x509.Certificate, error) {
+// ServedFor is like Served, for any host.
+func (c *Cluster) ServedFor(i int, host string) (*x509.Certificate, error) {
 	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: e2ekit.Timeout}, "tcp", c.Secure[i], &tls.Config{ServerName: host, RootCAs: c.CA.Roots})
 	if err != nil {
 		return nil, err
@@ -69,7 +74,7 @@ func (c *acmeCluster) ServedFor(i int, host string) (*x509.Certificate, error) {
 
 // AwaitCertificate waits until all running replicas serve the same certificate, other than the old
 // one, which can be nil.
-func (c *acmeCluster) AwaitCertificate(old *x509.Certificate) (cert *x509.Certificate) {
+func (c *Cluster) AwaitCertificate(old *x509.Certificate) (cert *x509.Certificate) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "a new certificate on all replicas", func() error {
 		cert = nil
@@ -92,15 +97,15 @@ func (c *acmeCluster) AwaitCertificate(old *x509.Certificate) (cert *x509.Certif
 }
 
 // CheckServes fails the test unless replica i serves the given certificate.
-func (c *acmeCluster) CheckServes(i int, want *x509.Certificate) {
+func (c *Cluster) CheckServes(i int, want *x509.Certificate) {
 	c.T.Helper()
 	if got, err := c.Served(i); err != nil || !got.Equal(want) {
 		c.T.Errorf("%s does not serve the certificate %x: %v", c.Replicas[i].Name, want.SerialNumber, err)
 	}
 }
 
-// AwaitError waits until the first replica reports an error with the given text for acmeHost.
-func (c *acmeCluster) AwaitError(text string) (cert api.Certificate) {
+// AwaitError waits until the first replica reports an error with the given text for Host.
+func (c *Cluster) AwaitError(text string) (cert api.Certificate) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the error "+text, func() error {
 		if cert = c.Status(0).Certificates[0]; !strings.Contains(cert.Error, text) {
@@ -113,7 +118,7 @@ func (c *acmeCluster) AwaitError(text string) (cert api.Certificate) {
 
 // MustRun runs a command against the first replica, and checks that its output, with any line
 // breaks removed, contains the wanted text.
-func (c *acmeCluster) MustRun(want string, args ...string) {
+func (c *Cluster) MustRun(want string, args ...string) {
 	c.T.Helper()
 	if code, out, errors := c.RunCLI(0, args...); code != 0 || !strings.Contains(strings.Join(strings.Fields(out+errors), " "), want) {
 		c.T.Fatalf("%v: exit code %d, want %q in:\n%s%s", args, code, want, out, errors)
@@ -121,7 +126,7 @@ func (c *acmeCluster) MustRun(want string, args ...string) {
 }
 
 // Reload sends SIGHUP to replica i, and returns the next log line with the given message.
-func (c *acmeCluster) Reload(i int, message string) map[string]any {
+func (c *Cluster) Reload(i int, message string) map[string]any {
 	c.T.Helper()
 	before := len(c.LogLines(i, message))
 	c.Must(c.Replicas[i].Process().Signal(syscall.SIGHUP))
@@ -130,7 +135,7 @@ func (c *acmeCluster) Reload(i int, message string) map[string]any {
 }
 
 // AwaitLogLines waits until the given replicas have logged a message n times in total.
-func (c *acmeCluster) AwaitLogLines(message string, n int, replicas ...int) {
+func (c *Cluster) AwaitLogLines(message string, n int, replicas ...int) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, message, func() error {
 		count := 0
