@@ -10,7 +10,6 @@ definitions: |
 
   # Most check-* suites have directories. Those that share the helpers of a package are selected by name.
   alerts='^TestCheckAlerts'
-  dns_01='^TestCheckDNS01'
   keepalived='^TestCheckLatencyAgainstKeepalived'
   latency='^TestCheckLatency'
   protocols='^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)'
@@ -322,7 +321,7 @@ suites:
     cores: 0.3
     run: |
       make build
-      check -run '^TestCheck' -skip "$dns_01" $e2e/acme
+      check -run '^TestCheck' $e2e/acme
 
   - name: check-dns-01
     description: Obtain wildcard certificates with Pebble and BIND, by both providers and under faults (needs root)
@@ -331,7 +330,7 @@ suites:
       make build
       .ci/install dns
       go mod download
-      through=isolated check -run "$dns_01" $e2e/acme
+      through=isolated check $e2e/dns01
 
   - name: check-latency
     description: Test limits on real time, such as those for failovers and for the delay that others cause (needs root)
@@ -681,10 +680,11 @@ changes:
     suites: [check-sites, check-zones]
   - {subject: Its tests, paths: ['proxy/check_*', proxy/queue_check_test.go, proxy/testdata], suites: [check-interop, check-protocols]}
   - {subject: Its tests, paths: ['**/latency_check_test.go', cmd/quorate/e2e/interop/tomcat_outlier_test.go], suites: [check-latency]}
-  - {subject: Its tests, paths: [cmd/quorate/e2e/acme, test/acmecluster], suites: [test-e2e, check-acme, check-dns-01]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/acme, test/acmecluster], suites: [test-e2e, check-acme]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, test/bystander], suites: [check-bystanders]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/console], suites: [check-console]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/dns01, test/acmecluster], suites: [check-dns-01]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/faults, cmd/quorate/e2e/load], suites: [test-e2e, check-cluster, check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/floatingips], suites: [check-floating-ips, check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/footprint, cmd/quorate/e2e/history], suites: [test-e2e, check-cluster]}

@@ -1,7 +1,7 @@
 //go:build e2e || check
 
 // Package acme tests how a cluster orders, shares and renews certificates, with a test CA.
-// Run it with `make test-e2e`, `make suite NAME=check-acme` and `make suite NAME=check-dns-01`.
+// Run it with `make test-e2e` and `make suite NAME=check-acme`.
 package acme
 
 import (

@@ -1,6 +1,6 @@
 //go:build check
 
-package acme
+package dns01
 
 import (
 	"fmt"
