@@ -24,8 +24,8 @@ type clusterLabels struct {
 }
 
 var (
-	production = clusterLabels{"production", "quorate-peers"}
-	staging    = clusterLabels{"staging", "quorate-peers"}
+	production = clusterLabels{Namespace: "production", Service: "quorate-peers"}
+	staging    = clusterLabels{Namespace: "staging", Service: "quorate-peers"}
 )
 
 const twoClustersConfig = `
@@ -49,29 +49,29 @@ func TestCheckAlertsNameOneOfTwoClusters(t *testing.T) {
 	failing.WriteFile(dir+"/prometheus.yaml", twoClustersConfig)
 	writeTargets(t, dir, clusters)
 	p := runPrometheus(t, dir)
-	p.awaitResult(`count(quorate_ready{job="quorate"} == 1) == 6`)
-	e2ekit.WaitFor(t, e2ekit.Timeout, "the released rules", func() error { return p.checkAlerts("inactive", "QuorateNoLeader") })
+	awaitResult(t, p, `count(quorate_ready{job="quorate"} == 1) == 6`)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the released rules", func() error { return p.CheckAlerts("inactive", "QuorateNoLeader") })
 
 	rules, err := os.ReadFile(monitoringDir + "alerts.yaml")
 	failing.Must(err)
 	failing.WriteFile(dir+"/alerts.yaml", string(rules))
-	failing.Must(p.process.Signal(syscall.SIGHUP))
+	failing.Must(p.Process.Signal(syscall.SIGHUP))
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the new rules", func() error {
-		return p.checkAlerts("inactive", "QuorateNoLeader", "QuorateNoReplicaReady")
+		return p.CheckAlerts("inactive", "QuorateNoLeader", "QuorateNoReplicaReady")
 	})
-	failing.Must(p.checkQuery(`last_over_time(ALERTS{alertstate="firing"}[1h]) or ALERTS{severity="critical"}`, false))
+	failing.Must(p.CheckQuery(`last_over_time(ALERTS{alertstate="firing"}[1h]) or ALERTS{severity="critical"}`, false))
 
 	failing.KillReplica(0)
 	failing.KillReplica(1)
-	p.awaitCriticalAlert("QuorateNoLeader", production)
-	p.awaitResult(p.dashboardQueries(production)["Failure tolerance"] + " == 0")
-	p.awaitResult(p.dashboardQueries(staging)["Failure tolerance"] + " == 1")
-	p.awaitResult("count(" + p.dashboardQueries(staging)["Raft leadership"] + ") == 3")
+	awaitCriticalAlert(t, p, "QuorateNoLeader", production)
+	awaitResult(t, p, p.DashboardQueries(production)["Failure tolerance"]+" == 0")
+	awaitResult(t, p, p.DashboardQueries(staging)["Failure tolerance"]+" == 1")
+	awaitResult(t, p, "count("+p.DashboardQueries(staging)["Raft leadership"]+") == 3")
 
 	delete(clusters, production)
 	writeTargets(t, dir, clusters)
-	p.awaitCriticalAlert("QuorateNoReplicaReady", production)
-	failing.Must(p.checkQuery(`last_over_time(ALERTS{severity="critical", namespace!="production"}[1h])`, false))
+	awaitCriticalAlert(t, p, "QuorateNoReplicaReady", production)
+	failing.Must(p.CheckQuery(`last_over_time(ALERTS{severity="critical", namespace!="production"}[1h])`, false))
 }
 
 // writeTargets writes the file from which Prometheus discovers the clusters' replicas.
@@ -94,17 +94,17 @@ func writeTargets(t *testing.T, dir string, clusters map[clusterLabels]*e2ekit.C
 	}
 }
 
-func (p *prometheus) awaitResult(query string) {
-	p.t.Helper()
-	e2ekit.WaitFor(p.t, e2ekit.Timeout, query, func() error { return p.checkQuery(query, true) })
+func awaitResult(t *testing.T, p *prometheus, query string) {
+	t.Helper()
+	e2ekit.WaitFor(t, e2ekit.Timeout, query, func() error { return p.CheckQuery(query, true) })
 }
 
 // awaitCriticalAlert waits until an alert fires with the labels of a cluster, and its summary names them. The
 // short form also accepts a pending alert.
-func (p *prometheus) awaitCriticalAlert(name string, of clusterLabels) {
-	p.t.Helper()
+func awaitCriticalAlert(t *testing.T, p *prometheus, name string, of clusterLabels) {
+	t.Helper()
 	states := testenv.IfShort([]string{"pending", "firing"}, []string{"firing"})
-	e2ekit.WaitFor(p.t, e2ekit.Timeout+time.Minute, name, func() error {
+	e2ekit.WaitFor(t, e2ekit.Timeout+time.Minute, name, func() error {
 		var response struct {
 			Data struct {
 				Alerts []struct {
@@ -113,14 +113,14 @@ func (p *prometheus) awaitCriticalAlert(name string, of clusterLabels) {
 				}
 			}
 		}
-		if err := p.getJSON("/api/v1/alerts", &response); err != nil {
+		if err := p.GetJSON("/api/v1/alerts", &response); err != nil {
 			return err
 		}
 		for _, a := range response.Data.Alerts {
 			if a.Labels["alertname"] != name || a.Labels["severity"] != "critical" || !slices.Contains(states, a.State) {
 				continue
 			}
-			hasLabels := clusterLabels{a.Labels["namespace"], a.Labels["service"]} == of
+			hasLabels := clusterLabels{Namespace: a.Labels["namespace"], Service: a.Labels["service"]} == of
 			if hasLabels && strings.Contains(a.Annotations["summary"], of.Namespace+"/"+of.Service) {
 				return nil
 			}

@@ -63,17 +63,17 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 		user.Send(loadgen.Request{Path: path})
 	}})
 	p := startPrometheus(t, c)
-	e2ekit.WaitFor(t, e2ekit.Timeout, "Prometheus to try each alert", func() error { return p.checkAlerts("inactive", failureAlerts...) })
-	questions := p.dashboardQueries(clusterLabels{})
+	e2ekit.WaitFor(t, e2ekit.Timeout, "Prometheus to try each alert", func() error { return p.CheckAlerts("inactive", failureAlerts...) })
+	questions := p.DashboardQueries(clusterLabels{})
 	for title, query := range questions {
-		e2ekit.WaitFor(t, e2ekit.Timeout, title, func() error { return p.checkQuery(query, !emptyWhenHealthy[title] && !optionalPanels[title]) })
+		e2ekit.WaitFor(t, e2ekit.Timeout, title, func() error { return p.CheckQuery(query, !emptyWhenHealthy[title] && !optionalPanels[title]) })
 	}
 
 	w1.Kill()
 	c.KillReplica(c.FollowerIndex())
-	e2ekit.WaitFor(t, e2ekit.Timeout, "the alerts for the dead", func() error { return p.checkAlerts("pending", failureAlerts...) })
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the alerts for the dead", func() error { return p.CheckAlerts("pending", failureAlerts...) })
 	for title := range emptyWhenHealthy {
-		e2ekit.WaitFor(t, e2ekit.Timeout, title, func() error { return p.checkQuery(questions[title], true) })
+		e2ekit.WaitFor(t, e2ekit.Timeout, title, func() error { return p.CheckQuery(questions[title], true) })
 	}
 }
 
@@ -81,7 +81,7 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 type prometheus struct {
 	t       *testing.T
 	address string
-	process *localcluster.Process
+	Process *localcluster.Process
 }
 
 // startPrometheus starts Prometheus with the configuration in deploy/monitoring, adapted to c's
@@ -124,8 +124,8 @@ func runPrometheus(t *testing.T, dir string) *prometheus {
 	return &prometheus{t, address, process}
 }
 
-// getJSON sends a GET request and decodes the response.
-func (p *prometheus) getJSON(path string, into any) error {
+// GetJSON sends a GET request and decodes the response.
+func (p *prometheus) GetJSON(path string, into any) error {
 	resp, err := http.Get("http://" + p.address + path)
 	if err != nil {
 		return err
@@ -141,9 +141,9 @@ func (p *prometheus) getJSON(path string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-// checkAlerts returns nil if all alerts were evaluated without error and the named alerts are in
+// CheckAlerts returns nil if all alerts were evaluated without error and the named alerts are in
 // the given state.
-func (p *prometheus) checkAlerts(state string, names ...string) error {
+func (p *prometheus) CheckAlerts(state string, names ...string) error {
 	var a struct {
 		Data struct {
 			Groups []struct {
@@ -151,7 +151,7 @@ func (p *prometheus) checkAlerts(state string, names ...string) error {
 			}
 		}
 	}
-	if err := p.getJSON("/api/v1/rules?type=alert", &a); err != nil {
+	if err := p.GetJSON("/api/v1/rules?type=alert", &a); err != nil {
 		return err
 	}
 	states := map[string]string{}
@@ -171,9 +171,9 @@ func (p *prometheus) checkAlerts(state string, names ...string) error {
 	return nil
 }
 
-// dashboardQueries returns the dashboard's queries by panel title, with variables expanded as
+// DashboardQueries returns the dashboard's queries by panel title, with variables expanded as
 // Grafana would for the selected cluster.
-func (p *prometheus) dashboardQueries(selected clusterLabels) map[string]string {
+func (p *prometheus) DashboardQueries(selected clusterLabels) map[string]string {
 	p.t.Helper()
 	text, err := os.ReadFile(monitoringDir + "dashboard.json")
 	if err != nil {
@@ -198,15 +198,15 @@ func (p *prometheus) dashboardQueries(selected clusterLabels) map[string]string 
 	return all
 }
 
-// checkQuery runs a query and returns an error if it has no results although some are wanted, or
+// CheckQuery runs a query and returns an error if it has no results although some are wanted, or
 // has results although none are wanted.
-func (p *prometheus) checkQuery(query string, wanted bool) error {
+func (p *prometheus) CheckQuery(query string, wanted bool) error {
 	var a struct {
 		Data struct {
 			Result []struct{ Value [2]any }
 		}
 	}
-	if err := p.getJSON("/api/v1/query?query="+url.QueryEscape(query), &a); err != nil {
+	if err := p.GetJSON("/api/v1/query?query="+url.QueryEscape(query), &a); err != nil {
 		return err
 	}
 	some := false
