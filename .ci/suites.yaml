@@ -135,7 +135,7 @@ suites:
     run: |
       make build
       .ci/install check
-      check -timeout 90m -skip "$alerts" $e2e/packaging
+      check -timeout 90m $e2e/packaging
 
   - name: check-protocols
     description: Test with h2spec, HTTP/2 clients, access log parsers and a million rate-limited clients
@@ -234,7 +234,7 @@ suites:
     run: |
       make build
       .ci/install alerts
-      check -run "$alerts" ./proxy $e2e/packaging
+      check -run "$alerts" ./proxy $e2e/alerts
 
   - name: check-deployments
     description: Run every combination of deployment method, version and conditions, and 20,000 random companies
@@ -682,6 +682,7 @@ changes:
   - {subject: Its tests, paths: ['**/latency_check_test.go', cmd/quorate/e2e/interop/tomcat_outlier_test.go], suites: [check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/acme, test/acmecluster], suites: [test-e2e, check-acme]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/alerts, test/promtest], suites: [check-alerts]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, test/bystander], suites: [check-bystanders]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/console], suites: [check-console]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/dns01, test/acmecluster], suites: [check-dns-01]}
@@ -693,7 +694,7 @@ changes:
   - {subject: Its tests, paths: [cmd/quorate/e2e/olderservers], suites: [check-older-servers]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/growth], suites: [check-growth]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/openapi], suites: [check-api]}
-  - {subject: Its tests, paths: [cmd/quorate/e2e/packaging], suites: [check-packaging, check-alerts]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/packaging, test/promtest], suites: [check-packaging]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/scale], suites: [check-scale]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/scorecard, test/scoring], suites: [scorecard]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/sites], suites: [check-sites]}

@@ -1,7 +1,7 @@
 //go:build check
 
 // Package packaging tests how quorate is distributed: the container image, the packages, the
-// systemd units, go install and the monitoring files. Run it with
+// systemd units, go install, the dashboard and the configuration for Prometheus. Run it with
 // `make suite NAME=check-packaging`.
 package packaging
 

@@ -3,24 +3,16 @@
 package packaging
 
 import (
-	"encoding/json"
-	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/promtest"
 )
-
-var monitoringDir = e2ekit.Root + "/deploy/monitoring/"
 
 // emptyWhenHealthy holds the dashboard panels that show no data while the cluster is healthy.
 var emptyWhenHealthy = map[string]bool{"Active problems": true}
@@ -32,18 +24,6 @@ var optionalPanels = map[string]bool{"Failing health checks and outliers": true,
 // failureAlerts are the alerts that become pending when a replica and the only worker of an
 // application are killed.
 var failureAlerts = []string{"QuorateReplicaDown", "QuorateNoReserve", "QuorateWorkerOut", "QuorateContextWithoutWorker"}
-
-// promtool accepts the Prometheus configuration, and the alerts fire as alerts_test.yaml specifies.
-func TestCheckAlertsFireAsSpecified(t *testing.T) {
-	t.Parallel()
-	for _, args := range [][]string{{"check", "config", "prometheus.yaml"}, {"test", "rules", "alerts_test.yaml"}} {
-		cmd := exec.Command("promtool", args...)
-		cmd.Dir = monitoringDir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
-	}
-}
 
 // A real Prometheus scrapes three replicas with the configuration in deploy/monitoring. Every alert
 // evaluates without error, and every dashboard query returns data.
@@ -64,7 +44,7 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 	}})
 	p := startPrometheus(t, c)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "Prometheus to try each alert", func() error { return p.CheckAlerts("inactive", failureAlerts...) })
-	questions := p.DashboardQueries(clusterLabels{})
+	questions := p.DashboardQueries(promtest.ClusterLabels{})
 	for title, query := range questions {
 		e2ekit.WaitFor(t, e2ekit.Timeout, title, func() error { return p.CheckQuery(query, !emptyWhenHealthy[title] && !optionalPanels[title]) })
 	}
@@ -77,20 +57,13 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 	}
 }
 
-// prometheus is a running Prometheus server.
-type prometheus struct {
-	t       *testing.T
-	address string
-	Process *localcluster.Process
-}
-
 // startPrometheus starts Prometheus with the configuration in deploy/monitoring, adapted to c's
 // addresses and with one-second intervals.
-func startPrometheus(t *testing.T, c *e2ekit.Cluster) *prometheus {
+func startPrometheus(t *testing.T, c *e2ekit.Cluster) *promtest.Server {
 	t.Helper()
-	text, err := os.ReadFile(monitoringDir + "prometheus.yaml")
+	text, err := os.ReadFile(promtest.Dir + "prometheus.yaml")
 	c.Must(err)
-	rules, err := filepath.Abs(monitoringDir + "alerts.yaml")
+	rules, err := filepath.Abs(promtest.Dir + "alerts.yaml")
 	c.Must(err)
 	changes := []string{"[alerts.yaml]", "[" + strconv.Quote(rules) + "]", "15s", "1s"}
 	for _, r := range c.Replicas {
@@ -103,118 +76,5 @@ func startPrometheus(t *testing.T, c *e2ekit.Cluster) *prometheus {
 	}
 	dir := t.TempDir()
 	c.WriteFile(dir+"/prometheus.yaml", strings.NewReplacer(changes...).Replace(string(text)))
-	return runPrometheus(t, dir)
-}
-
-// runPrometheus starts Prometheus with the file prometheus.yaml in dir.
-func runPrometheus(t *testing.T, dir string) *prometheus {
-	t.Helper()
-	address := e2ekit.FreeAddress(t)
-	process, err := localcluster.Start(exec.Command("prometheus", "--config.file="+dir+"/prometheus.yaml",
-		"--storage.tsdb.path="+dir+"/data", "--web.listen-address="+address), dir+"/log")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		process.Kill()
-		if t.Failed() {
-			t.Logf("the end of Prometheus's log:\n%s", process.Said(15))
-		}
-	})
-	return &prometheus{t, address, process}
-}
-
-// GetJSON sends a GET request and decodes the response.
-func (p *prometheus) GetJSON(path string, into any) error {
-	resp, err := http.Get("http://" + p.address + path)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s", resp.Status, text)
-	}
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, into)
-}
-
-// CheckAlerts returns nil if all alerts were evaluated without error and the named alerts are in
-// the given state.
-func (p *prometheus) CheckAlerts(state string, names ...string) error {
-	var a struct {
-		Data struct {
-			Groups []struct {
-				Rules []struct{ Name, State, Health, LastError string }
-			}
-		}
-	}
-	if err := p.GetJSON("/api/v1/rules?type=alert", &a); err != nil {
-		return err
-	}
-	states := map[string]string{}
-	for _, g := range a.Data.Groups {
-		for _, r := range g.Rules {
-			if r.Health != "ok" {
-				return fmt.Errorf("%s: %s %s", r.Name, r.Health, r.LastError)
-			}
-			states[r.Name] = r.State
-		}
-	}
-	for _, name := range names {
-		if states[name] != state {
-			return fmt.Errorf("%s is %q, want %s", name, states[name], state)
-		}
-	}
-	return nil
-}
-
-// DashboardQueries returns the dashboard's queries by panel title, with variables expanded as
-// Grafana would for the selected cluster.
-func (p *prometheus) DashboardQueries(selected clusterLabels) map[string]string {
-	p.t.Helper()
-	text, err := os.ReadFile(monitoringDir + "dashboard.json")
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	var board struct {
-		Panels []struct {
-			Title   string
-			Targets []struct{ Expr string }
-		}
-	}
-	if err := json.Unmarshal(text, &board); err != nil {
-		p.t.Fatal(err)
-	}
-	variables := strings.NewReplacer("$job", "quorate", "$namespace", selected.Namespace, "$service", selected.Service, "$__rate_interval", "1m")
-	all := map[string]string{}
-	for _, panel := range board.Panels {
-		for _, q := range panel.Targets {
-			all[panel.Title] = variables.Replace(q.Expr)
-		}
-	}
-	return all
-}
-
-// CheckQuery runs a query and returns an error if it has no results although some are wanted, or
-// has results although none are wanted.
-func (p *prometheus) CheckQuery(query string, wanted bool) error {
-	var a struct {
-		Data struct {
-			Result []struct{ Value [2]any }
-		}
-	}
-	if err := p.GetJSON("/api/v1/query?query="+url.QueryEscape(query), &a); err != nil {
-		return err
-	}
-	some := false
-	for _, r := range a.Data.Result {
-		some = some || r.Value[1] != "NaN"
-	}
-	if some != wanted {
-		return fmt.Errorf("%d results of %s", len(a.Data.Result), query)
-	}
-	return nil
+	return promtest.Start(t, dir)
 }

@@ -1,6 +1,6 @@
 //go:build check
 
-package packaging
+package alerts
 
 import (
 	"encoding/json"
@@ -14,18 +14,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/promtest"
 	"github.com/quorate/quorate/test/testenv"
 )
 
-// clusterLabels are the labels that the Prometheus operator gives the targets of a Helm release, beside the job.
-type clusterLabels struct {
-	Namespace string `json:"namespace"`
-	Service   string `json:"service"`
-}
-
 var (
-	production = clusterLabels{Namespace: "production", Service: "quorate-peers"}
-	staging    = clusterLabels{Namespace: "staging", Service: "quorate-peers"}
+	production = promtest.ClusterLabels{Namespace: "production", Service: "quorate-peers"}
+	staging    = promtest.ClusterLabels{Namespace: "staging", Service: "quorate-peers"}
 )
 
 const twoClustersConfig = `
@@ -40,7 +35,7 @@ scrape_configs:
 // cluster loses its quorum, and then all of its targets, the critical alerts name only that cluster.
 func TestCheckAlertsNameOneOfTwoClusters(t *testing.T) {
 	t.Parallel()
-	clusters := map[clusterLabels]*e2ekit.Cluster{production: e2ekit.StartCluster(t), staging: e2ekit.StartCluster(t)}
+	clusters := map[promtest.ClusterLabels]*e2ekit.Cluster{production: e2ekit.StartCluster(t), staging: e2ekit.StartCluster(t)}
 	failing := clusters[production]
 	dir := t.TempDir()
 	releasedRules, err := exec.Command("git", "show", e2ekit.Schema8Release+":deploy/monitoring/alerts.yaml").Output()
@@ -48,11 +43,11 @@ func TestCheckAlertsNameOneOfTwoClusters(t *testing.T) {
 	failing.WriteFile(dir+"/alerts.yaml", string(releasedRules))
 	failing.WriteFile(dir+"/prometheus.yaml", twoClustersConfig)
 	writeTargets(t, dir, clusters)
-	p := runPrometheus(t, dir)
+	p := promtest.Start(t, dir)
 	awaitResult(t, p, `count(quorate_ready{job="quorate"} == 1) == 6`)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the released rules", func() error { return p.CheckAlerts("inactive", "QuorateNoLeader") })
 
-	rules, err := os.ReadFile(monitoringDir + "alerts.yaml")
+	rules, err := os.ReadFile(promtest.Dir + "alerts.yaml")
 	failing.Must(err)
 	failing.WriteFile(dir+"/alerts.yaml", string(rules))
 	failing.Must(p.Process.Signal(syscall.SIGHUP))
@@ -75,7 +70,7 @@ func TestCheckAlertsNameOneOfTwoClusters(t *testing.T) {
 }
 
 // writeTargets writes the file from which Prometheus discovers the clusters' replicas.
-func writeTargets(t *testing.T, dir string, clusters map[clusterLabels]*e2ekit.Cluster) {
+func writeTargets(t *testing.T, dir string, clusters map[promtest.ClusterLabels]*e2ekit.Cluster) {
 	t.Helper()
 	var groups []map[string]any
 	for labels, c := range clusters {
@@ -94,14 +89,14 @@ func writeTargets(t *testing.T, dir string, clusters map[clusterLabels]*e2ekit.C
 	}
 }
 
-func awaitResult(t *testing.T, p *prometheus, query string) {
+func awaitResult(t *testing.T, p *promtest.Server, query string) {
 	t.Helper()
 	e2ekit.WaitFor(t, e2ekit.Timeout, query, func() error { return p.CheckQuery(query, true) })
 }
 
 // awaitCriticalAlert waits until an alert fires with the labels of a cluster, and its summary names them. The
 // short form also accepts a pending alert.
-func awaitCriticalAlert(t *testing.T, p *prometheus, name string, of clusterLabels) {
+func awaitCriticalAlert(t *testing.T, p *promtest.Server, name string, of promtest.ClusterLabels) {
 	t.Helper()
 	states := testenv.IfShort([]string{"pending", "firing"}, []string{"firing"})
 	e2ekit.WaitFor(t, e2ekit.Timeout+time.Minute, name, func() error {
@@ -120,7 +115,7 @@ func awaitCriticalAlert(t *testing.T, p *prometheus, name string, of clusterLabe
 			if a.Labels["alertname"] != name || a.Labels["severity"] != "critical" || !slices.Contains(states, a.State) {
 				continue
 			}
-			hasLabels := clusterLabels{Namespace: a.Labels["namespace"], Service: a.Labels["service"]} == of
+			hasLabels := promtest.ClusterLabels{Namespace: a.Labels["namespace"], Service: a.Labels["service"]} == of
 			if hasLabels && strings.Contains(a.Annotations["summary"], of.Namespace+"/"+of.Service) {
 				return nil
 			}
