@@ -8,9 +8,10 @@ definitions: |
   LAST_RELEASE=${LAST_RELEASE:-eed4144d}
   e2e=./cmd/quorate/e2e
 
-  # Most check-* suites have directories. Those that share the helpers of a package are selected by name.
+  # A check-* suite is a directory, with two exceptions that are selected by name. The tests of the alerts and
+  # the protocols in ./proxy need that package's unexported names. A TestCheckLatency test stays beside its
+  # subject, whose scenario it shares, and runs in check-latency.
   alerts='^TestCheckAlerts'
-  keepalived='^TestCheckLatencyAgainstKeepalived'
   latency='^TestCheckLatency'
   protocols='^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)'
 
@@ -338,7 +339,7 @@ suites:
     run: |
       make build
       .ci/install check
-      check -run "$latency" -skip "$keepalived" $e2e $e2e/{load,faults,floatingips,agent,footprint,interop} \
+      check -run "$latency" $e2e $e2e/{load,faults,floatingips,agent,footprint,interop} \
         ./proxy ./proxy/wire ./raftnode
 
   - name: check-floating-ips
@@ -347,7 +348,7 @@ suites:
     run: |
       make build
       .ci/install front-ends
-      QUORATE_RUNS=$RUNS check -parallel 8 -run "$keepalived|^TestCheck(FloatingIP|HAProxy)" $e2e/floatingips
+      QUORATE_RUNS=$RUNS check -parallel 8 -run '^TestCheck' -skip "$latency" $e2e/floatingips
 
   - name: scorecard
     description: Compare ordinary events with the last two releases and HAProxy; EVENTS='dns' selects some (needs root)

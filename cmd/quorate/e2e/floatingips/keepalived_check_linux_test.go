@@ -161,7 +161,7 @@ func measureFaults(t *testing.T, manager string) {
 // Floating IP addresses and keepalived, configured as in the manual, face the same faults while
 // clients open a connection every 10 ms. Every run has its own cluster and network namespaces.
 // QUORATE_RUNS sets the number of runs. The time limits assume an otherwise idle machine.
-func TestCheckLatencyAgainstKeepalived(t *testing.T) {
+func TestCheckFloatingIPAgainstKeepalived(t *testing.T) {
 	t.Parallel()
 	runs, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_RUNS"), testenv.IfShort("1", "2")))
 	if err != nil || runs < 1 {

@@ -18,7 +18,7 @@ import (
 
 // The HAProxy and quorate configurations of the guide "One address for clients" work as printed:
 // workers see the client's address, a rolling restart fails no request, and neither do new
-// connections after a crash. TestCheckLatencyAgainstKeepalived runs the guide's keepalived file.
+// connections after a crash. TestCheckFloatingIPAgainstKeepalived runs the guide's keepalived file.
 func TestCheckHAProxyInFront(t *testing.T) {
 	t.Parallel()
 	if !e2ekit.RunInNamespaces(t) {
