@@ -5,6 +5,7 @@ package interop
 import (
 	"bufio"
 	"bytes"
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"errors"
@@ -29,7 +30,6 @@ type cell struct {
 	plain, h2            *http.Client
 	passed               int
 	took                 time.Duration
-	late                 time.Duration // longest server-sent event delay in the attempt that passed
 }
 
 // clientAddress is the source address of the test clients. It differs from quorate's, so a test can
@@ -244,39 +244,30 @@ func (x *cell) checkSlowResponse() error {
 	return nil
 }
 
-// checkEvents checks that each server-sent event arrives before the next one is generated, which
-// shows that flushed data is forwarded immediately. Each event carries the worker's time in
-// milliseconds.
+// checkEvents checks that flushed data is forwarded without waiting for more. The worker sends each
+// server-sent event only after the client has acknowledged the previous one in a separate request,
+// so the stream stalls if a buffer holds an event back.
 func (x *cell) checkEvents() error {
-	for round := 1; ; round++ {
-		resp, err := x.plain.Get(x.baseURL() + "/events")
-		if err != nil {
-			return err
-		}
-		var late time.Duration
-		n := 0
-		scan := bufio.NewScanner(resp.Body)
-		for scan.Scan() {
-			if at, ok := strings.CutPrefix(scan.Text(), "data: "); ok {
-				ms, err := strconv.ParseInt(at, 10, 64)
-				if err != nil {
-					return err
-				}
-				n++
-				late = max(late, time.Since(time.UnixMilli(ms)))
+	query := "?stream=" + rand.Text()
+	resp, err := x.plain.Get(x.baseURL() + "/events" + query)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	var events []string
+	scan := bufio.NewScanner(resp.Body)
+	for scan.Scan() {
+		if event, ok := strings.CutPrefix(scan.Text(), "data: "); ok {
+			events = append(events, event)
+			if err := expectBody(x.plain, "POST", x.baseURL()+"/acknowledge"+query, nil, "acknowledged"); err != nil {
+				return fmt.Errorf("event %s: %w", event, err)
 			}
 		}
-		resp.Body.Close()
-		switch {
-		case scan.Err() != nil || n != 5:
-			return fmt.Errorf("%d events, %v", n, scan.Err())
-		case late < 60*time.Millisecond:
-			x.late = late
-			return nil
-		case round == 5: // give up; a busy host can delay a few rounds, but not all
-			return fmt.Errorf("an event came after %s in each of %d rounds", late, round)
-		}
 	}
+	if want := []string{"1", "2", "3", "4", "5"}; scan.Err() != nil || !slices.Equal(events, want) {
+		return fmt.Errorf("got the events %q, want %q: %v", events, want, scan.Err())
+	}
+	return nil
 }
 
 func (x *cell) checkAbortedBody() error {

@@ -178,11 +178,7 @@ func (m *matrix) register(x *cell, kind string, port int) {
 func (m *matrix) printResults(whose string) {
 	rows := e2ekit.Report{T: m.t}
 	for _, x := range m.cells {
-		text := fmt.Sprintf("%2d of %d passed, %s", x.passed, len(x.testCases()), textfmt.Seconds(x.took))
-		if x.late > 0 {
-			text += fmt.Sprintf(", events after at most %s", x.late.Round(time.Millisecond))
-		}
-		rows.Add(x.container+", "+x.connector, "%s", text)
+		rows.Add(x.container+", "+x.connector, "%2d of %d passed, %s", x.passed, len(x.testCases()), textfmt.Seconds(x.took))
 	}
 	rows.Print()
 	passed, all := 0, 0

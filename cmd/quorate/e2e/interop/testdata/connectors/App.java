@@ -8,6 +8,10 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.security.cert.X509Certificate;
 import java.util.HexFormat;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 
 import jakarta.servlet.annotation.WebServlet;
 import jakarta.servlet.http.Cookie;
@@ -16,9 +20,12 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpSession;
 
-/** What the suite of check_connectors_test.go asks for. It runs in every container. */
+/** What the suite of connector_cases_test.go asks for. It runs in every container. */
 @WebServlet("/*")
 public final class App extends HttpServlet {
+    /** The acknowledgements of each open event stream, by the name that its client has chosen. */
+    private static final Map<String, Semaphore> STREAMS = new ConcurrentHashMap<>();
+
     @Override
     protected void service(HttpServletRequest request, HttpServletResponse response) throws IOException {
         String[] path = (request.getPathInfo() == null ? "/" : request.getPathInfo()).split("/");
@@ -47,7 +54,14 @@ public final class App extends HttpServlet {
                 rest(Integer.parseInt(request.getParameter("ms")));
                 text(response, "slow");
             }
-            case "events" -> events(response);
+            case "events" -> events(request.getParameter("stream"), response);
+            case "acknowledge" -> {
+                Semaphore acknowledged = STREAMS.get(request.getParameter("stream"));
+                if (acknowledged != null) {
+                    acknowledged.release();
+                }
+                text(response, acknowledged == null ? "the stream has ended" : "acknowledged");
+            }
             case "broken" -> {
                 response.setContentLength(20000);
                 response.getOutputStream().write(new byte[10000]);
@@ -92,12 +106,23 @@ public final class App extends HttpServlet {
         }
     }
 
-    private static void events(HttpServletResponse response) throws IOException {
+    /** Sends five events, and waits for the acknowledgement of each. Without one, the stream ends early. */
+    private static void events(String stream, HttpServletResponse response) throws IOException {
+        Semaphore acknowledged = new Semaphore(0);
+        STREAMS.put(stream, acknowledged);
         response.setContentType("text/event-stream");
-        for (int i = 0; i < 5; i++) {
-            response.getOutputStream().print("data: " + System.currentTimeMillis() + "\n\n");
-            response.flushBuffer();
-            rest(60);
+        try {
+            for (int i = 1; i <= 5; i++) {
+                response.getOutputStream().print("data: " + i + "\n\n");
+                response.flushBuffer();
+                if (!acknowledged.tryAcquire(1, TimeUnit.MINUTES)) {
+                    return;
+                }
+            }
+        } catch (InterruptedException e) {
+            throw new IOException(e);
+        } finally {
+            STREAMS.remove(stream);
         }
     }
 
