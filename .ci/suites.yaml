@@ -680,7 +680,7 @@ changes:
     paths: [test/sitenet, test/sitetest]
     suites: [check-sites, check-zones]
   - {subject: Its tests, paths: ['proxy/check_*', proxy/queue_check_test.go, proxy/testdata], suites: [check-interop, check-protocols]}
-  - {subject: Its tests, paths: ['**/latency_check_test.go', cmd/quorate/e2e/interop/tomcat_outlier_test.go], suites: [check-latency]}
+  - {subject: Its tests, paths: ['**/latency_check_test.go', cmd/quorate/e2e/interop/alarms_test.go, cmd/quorate/e2e/interop/tomcat_outlier_test.go], suites: [check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/acme, test/acmecluster], suites: [test-e2e, check-acme]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/alerts, test/promtest], suites: [check-alerts]}

@@ -34,14 +34,32 @@ const (
 	impatient = 5 * time.Second
 )
 
-func TestCheckAlarmsWithTomcat(t *testing.T) {
+// alarmLimits are the times in which the alarms must begin and end.
+type alarmLimits struct{ delay, aftermath time.Duration }
+
+var (
+	// promptAlarms needs an idle host.
+	promptAlarms = alarmLimits{maxAlarmDelay, maxAlarmAftermath}
+	// eventualAlarms only ends the wait for an alarm that never begins or never ends.
+	eventualAlarms = alarmLimits{3 * maxAlarmDelay, 3 * maxAlarmAftermath}
+)
+
+func TestCheckAlarmsWithTomcat(t *testing.T) { testTomcatAlarms(t, eventualAlarms) }
+
+func TestCheckAlarmsWithWildFly(t *testing.T) { testWildFlyAlarms(t, eventualAlarms) }
+
+func TestCheckLatencyOfAlarmsWithTomcat(t *testing.T) { testTomcatAlarms(t, promptAlarms) }
+
+func TestCheckLatencyOfAlarmsWithWildFly(t *testing.T) { testWildFlyAlarms(t, promptAlarms) }
+
+func testTomcatAlarms(t *testing.T, limits alarmLimits) {
 	t.Parallel() // mostly idle
 	classes := appserver.BuildTomcat(t)
 	for name, protocol := range map[string]string{"http": "HTTP/1.1", "ajp": "AJP/1.3"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var w *appserver.Tomcat
-			checkAlarms(t, fragileServer{
+			checkAlarms(t, limits, fragileServer{
 				start: func(mcmp []string, option string) {
 					w = appserver.StartTomcat(t, classes, "w1", mcmp, option, "-Dprotocol="+protocol)
 				},
@@ -56,7 +74,7 @@ func TestCheckAlarmsWithTomcat(t *testing.T) {
 	}
 }
 
-func TestCheckAlarmsWithWildFly(t *testing.T) {
+func testWildFlyAlarms(t *testing.T, limits alarmLimits) {
 	testenv.SkipIfShort(t)
 	t.Parallel() // mostly idle
 	home, good, bad := appserver.UnpackWildFly(t), t.TempDir(), t.TempDir()
@@ -67,7 +85,7 @@ func TestCheckAlarmsWithWildFly(t *testing.T) {
 		t.Fatal(err)
 	}
 	var w *appserver.WildFly
-	checkAlarms(t, fragileServer{
+	checkAlarms(t, limits, fragileServer{
 		start: func(mcmp []string, option string) {
 			w = appserver.StartWildFly(t, home, "w1", "ajp", mcmp, nil, option)
 		},
@@ -90,7 +108,7 @@ type fragileServer struct {
 
 // checkAlarms breaks and repairs the applications of a server, while each gets five requests per second.
 // Hung pages have a step of their own, because they occupy the threads of the whole server.
-func checkAlarms(t *testing.T, server fragileServer) {
+func checkAlarms(t *testing.T, limits alarmLimits, server fragileServer) {
 	report := e2ekit.Report{T: t}
 	defer report.Print()
 	c, faults := e2ekit.StartCluster(t), t.TempDir()
@@ -108,11 +126,15 @@ func checkAlarms(t *testing.T, server fragileServer) {
 		marker := faults + app + suffix
 		return harm{name, app, patience, func() { c.WriteFile(marker, "") }, func() { c.Must(os.Remove(marker)) }}
 	}
-	for _, step := range [][]harm{
+	steps := [][]harm{
 		{pageHarm("exception after the first flush", "/api", ".throws", patient), {"failed redeployment", "/shop", patient, server.failRedeploy, server.redeploy}},
 		{pageHarm("hung pages, patient clients", "/api", ".hangs", patient), pageHarm("hung pages, impatient clients", "/shop", ".hangs", impatient)},
 		{{"all workers stopped", "/shop", patient, func() { c.Must(server.stop()) }, start}},
-	} {
+	}
+	if limits == promptAlarms {
+		steps = testenv.IfShort(steps[:1], steps) // each step takes minutes, in which no other suite runs
+	}
+	for _, step := range steps {
 		var apps []string
 		clients := map[string]*loadgen.Load{}
 		for _, h := range step {
@@ -129,12 +151,12 @@ func checkAlarms(t *testing.T, server fragileServer) {
 		for _, h := range step {
 			h.cause()
 		}
-		raised := awaitAlarms(c, apps, true, broken, maxAlarmDelay)
+		raised := awaitAlarms(c, apps, true, broken, limits.delay)
 		for _, h := range step {
 			h.repair()
 		}
 		appserver.WaitUsable(c, "w1", "/shop", "/api")
-		ended := awaitAlarms(c, apps, false, time.Now(), maxAlarmAftermath)
+		ended := awaitAlarms(c, apps, false, time.Now(), limits.aftermath)
 		if code, out, _ := c.RunCLI(0, "status"); code != 0 {
 			t.Errorf("status exits with %d after the repair:\n%s", code, out)
 		}
