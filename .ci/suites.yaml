@@ -88,7 +88,7 @@ suites:
     run: |
       make build
       .ci/install sites
-      QUORATE_CUTS=$CUTS check $e2e/sites ./test/sitenet
+      QUORATE_CUTS=$CUTS check -skip "$latency" $e2e/sites ./test/sitenet
 
   - name: check-agent
     description: Test the agent with Spring Boot, Quarkus and Express
@@ -339,7 +339,7 @@ suites:
     run: |
       make build
       .ci/install check
-      check -run "$latency" $e2e $e2e/{load,faults,floatingips,agent,footprint,interop} \
+      check -run "$latency" $e2e $e2e/{load,faults,floatingips,agent,footprint,interop,sites} \
         ./proxy ./proxy/wire ./raftnode
 
   - name: check-floating-ips
@@ -698,7 +698,7 @@ changes:
   - {subject: Its tests, paths: [cmd/quorate/e2e/packaging, test/promtest], suites: [check-packaging]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/scale], suites: [check-scale]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/scorecard, test/scoring], suites: [scorecard]}
-  - {subject: Its tests, paths: [cmd/quorate/e2e/sites], suites: [check-sites]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/sites], suites: [check-sites, check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/storeddata], suites: [test-e2e]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/tomcat], suites: [check-tomcat]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/upgrades], suites: [check-cluster]}

@@ -1,7 +1,7 @@
 //go:build check
 
 // Package sites tests partitions between sites, with real Tomcat and WildFly servers.
-// Run it with `make suite NAME=check-sites`.
+// Run it with `make suite NAME=check-sites` and `make suite NAME=check-latency`.
 package sites
 
 import (

@@ -22,7 +22,7 @@ import (
 )
 
 // Two Tomcats with different sites crash, and return with each other's addresses. Once a replica has seen
-// them dead, no response may come from the wrong site. Otherwise that must end within a status interval.
+// them dead, no response may come from the wrong site. Otherwise the right sites must return.
 func TestCheckSitesSwapAddresses(t *testing.T) {
 	testenv.SkipIfShort(t)
 	classes := os.Getenv(sitetest.TomcatVariable)
@@ -30,13 +30,13 @@ func TestCheckSitesSwapAddresses(t *testing.T) {
 		classes = appserver.BuildTomcat(t)
 	}
 	for name, c := range map[string]struct {
-		steps    []func(*swap) // after the crash
-		maxWrong time.Duration
+		steps       []func(*swap)
+		mayMisroute bool
 	}{
 		"running-replicas":          {steps: []func(*swap){(*swap).awaitDeaths, (*swap).startTomcats}},
 		"replicas-boot-first":       {steps: []func(*swap){(*swap).killReplicas, (*swap).startReplicas, (*swap).awaitDeaths, (*swap).startTomcats}},
 		"dead-before-the-power-cut": {steps: []func(*swap){(*swap).awaitDeaths, (*swap).killReplicas, (*swap).startTomcats, (*swap).startReplicas}},
-		"workers-boot-first":        {steps: []func(*swap){(*swap).killReplicas, (*swap).startTomcats, (*swap).startReplicas}, maxWrong: sitetest.JavaStatusInterval + time.Second},
+		"workers-boot-first":        {steps: workersBootFirst, mayMisroute: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -44,28 +44,50 @@ func TestCheckSitesSwapAddresses(t *testing.T) {
 				sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+classes)
 				return
 			}
-			s := &swap{Cluster: sitetest.StartCluster(t)}
-			s.hosts = []*sitenet.Host{s.Network.AddHost(sitetest.MajoritySite), s.Network.AddHost(sitetest.MajoritySite)}
-			s.startTomcats()
-			s.awaitSites()
-			for _, p := range s.tomcats {
-				p.Kill()
-			}
-			slices.Reverse(s.hosts)
-			stop := s.startVisitor()
-			for _, step := range c.steps {
-				step(s)
-			}
-			booted := time.Now()
-			s.awaitSites()
-			t.Logf("figure: served %s after the last start", time.Since(booted).Round(100*time.Millisecond))
-			count, lasted := stop()
-			t.Logf("figure: %d responses from the wrong site, for %s", count, lasted.Round(100*time.Millisecond))
-			if count > 0 && lasted >= c.maxWrong {
-				t.Errorf("the wrong site responded for %s, want at most %s", lasted, c.maxWrong)
+			if count, lasted := swapAddresses(t, c.steps); count > 0 && !c.mayMisroute {
+				t.Errorf("the wrong site responded %d times, for %s", count, lasted)
 			}
 		})
 	}
+}
+
+// If no replica has seen the Tomcats dead, the responses from the wrong site end within a status interval.
+func TestCheckLatencyOfUnnoticedAddressSwap(t *testing.T) {
+	testenv.SkipIfShort(t)
+	if !sitenet.IsInNamespaces() {
+		sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+appserver.BuildTomcat(t))
+		return
+	}
+	const limit = sitetest.JavaStatusInterval + time.Second
+	if _, lasted := swapAddresses(t, workersBootFirst); lasted >= limit {
+		t.Errorf("the wrong site responded for %s, want less than %s", lasted, limit)
+	}
+}
+
+// workersBootFirst are the steps after which no replica has seen the Tomcats dead.
+var workersBootFirst = []func(*swap){(*swap).killReplicas, (*swap).startTomcats, (*swap).startReplicas}
+
+// swapAddresses crashes the Tomcats, takes the steps, and waits until both sites are served again. It
+// returns the number of responses from the wrong site, and the time between the first and the last.
+func swapAddresses(t *testing.T, steps []func(*swap)) (count int, lasted time.Duration) {
+	s := &swap{Cluster: sitetest.StartCluster(t)}
+	s.hosts = []*sitenet.Host{s.Network.AddHost(sitetest.MajoritySite), s.Network.AddHost(sitetest.MajoritySite)}
+	s.startTomcats()
+	s.awaitSites()
+	for _, p := range s.tomcats {
+		p.Kill()
+	}
+	slices.Reverse(s.hosts)
+	stop := s.startVisitor()
+	for _, step := range steps {
+		step(s)
+	}
+	booted := time.Now()
+	s.awaitSites()
+	t.Logf("figure: served %s after the last start", time.Since(booted).Round(100*time.Millisecond))
+	count, lasted = stop()
+	t.Logf("figure: %d responses from the wrong site, for %s", count, lasted.Round(100*time.Millisecond))
+	return count, lasted
 }
 
 // swapSites are the routes of the Tomcats, and the first labels of their host names.
