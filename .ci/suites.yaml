@@ -430,9 +430,10 @@ changes:
   - subject: The manual
     paths: [docs, '*.md', .ci/docs, .ci/zensical.toml]
     suites: [test-docs]
-  - subject: Guides that real servers follow
-    paths: [docs/sites.md, docs/getting-started-tomcat.md, docs/nginx.md, docs/static-files.md, docs/authentication.md, docs/recipes.md, docs/tcp.md]
+  - subject: Guides whose examples run with real servers
+    paths: [docs/getting-started-tomcat.md, docs/nginx.md, docs/static-files.md, docs/authentication.md, docs/recipes.md, docs/tcp.md]
     suites: [check-interop]
+  - {subject: The script for dns-01, paths: [docs/acme.md], suites: [check-dns-01]}
   - subject: The page that leads to production
     paths: [docs/production.md]
     suites: [check-packaging]
