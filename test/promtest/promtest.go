@@ -29,7 +29,7 @@ type ClusterLabels struct {
 }
 
 // A Server is a running Prometheus server.
-type prometheus struct {
+type Server struct {
 	t       *testing.T
 	address string
 	Process *localcluster.Process
