@@ -20,6 +20,7 @@ type fileSearch struct {
 
 	isExcused bool // the borrower's 404 does not count against its version
 
+	current  route.Lenders // as they were when the last one was selected
 	supplier *route.Node   // the lender to ask first, or nil
 	lenders  []*route.Node // all lenders, in order
 	position int           // of the next one to ask
@@ -116,8 +117,8 @@ func (s *dispatch) reserveLender(d *route.Decision, n *route.Node) bool {
 	x := s.x
 	for {
 		t := x.p.table.Load()
-		lenders := t.LendersFor(&x.facts, &s.search.borrower)
-		next := lenders.DecideFor(n)
+		s.search.current = t.LendersFor(&x.facts, &s.search.borrower)
+		next := s.search.current.DecideFor(n)
 		if next.Node == nil {
 			return false
 		}
@@ -147,7 +148,7 @@ func (s *dispatch) acceptLoan(d *route.Decision) {
 	x, f := s.x, s.search
 	x.timing.deadline = f.requestDeadline
 	now := time.Now()
-	f.borrower.Context.NoteLoan(f.kind, d, now.UnixNano())
+	f.current.NoteLoan(f.kind, d)
 	x.p.searches.noteLent(x.fileKey(), now.UnixNano())
 	if d.Node != f.supplier { // the next search for this file begins here, whichever worker lacks it
 		x.p.searches.remember(f.key, f.position, now)

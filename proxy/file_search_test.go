@@ -401,27 +401,69 @@ func (r *rig) countedRequests(names ...string) (n int) {
 	return n
 }
 
+// sendTo sends requests that round-robin gives to one of the workers of startVersions, and returns how many of them
+// count for the version of that worker. Requests for a font that all versions have use up the other turns.
+func (r *rig) sendTo(workers []*worker, name, path string, count int) (counted int) {
+	previous := workers[(int(name[0]-'a')+len(workers)-1)%len(workers)]
+	for range count {
+		for before := len(previous.requests()); len(previous.requests()) == before; {
+			r.get("/v1-v2.woff").want(r.t, 200, "script")
+		}
+		r.countedRequests(name)
+		r.get(path).want(r.t, 200, "script")
+		counted += r.countedRequests(name)
+	}
+	return counted
+}
+
 func TestBorrowedFilesCountAgainstAVersionUnlessItHasRenamedFiles(t *testing.T) {
 	r := startProxy(t, nil)
-	r.startVersions("v1", "v2", "v1")
-	// Round-robin sends one request of each round to a.
-	wantCounted := func(when, path string, rounds, want int) {
+	workers := r.startVersions("v1", "v2")
+	wantCounted := func(when, path string, count, want int) {
 		t.Helper()
-		r.countedRequests("a")
-		for range 3 * rounds {
-			r.get(path).want(t, 200, "script")
-		}
-		if got := r.countedRequests("a"); got != want {
+		if got := r.sendTo(workers, "a", path, count); got != want {
 			t.Errorf("%s: %d requests count, want %d", when, got, want)
 		}
 	}
 	wantCounted("at first", "/v2.js", 6, 1)
 	wantCounted("with a script that all have", "/v1-v2.js", 1, 1)
 	wantCounted("after a script that all have", "/v2.js", 1, 1)
-	wantCounted("with a renamed image", "/v1.png", 2, 2)
+	r.sendTo(workers, "b", "/v1.png", 1)
 	wantCounted("after a renamed image", "/v2.js", 1, 1)
-	wantCounted("with a renamed script", "/v1.js", 2, 2) // c lends it, and a serves it
+	r.sendTo(workers, "b", "/v1.js", 1)
 	wantCounted("after a renamed script", "/v2.js", 51, 1)
+}
+
+func TestServingAFileThatOthersBorrowShowsThatItWasRenamed(t *testing.T) {
+	r := startProxy(t, nil)
+	workers := r.startVersions("v1", "v1", "v2")
+	if got := r.sendTo(workers, "b", "/v2.js", 6); got != 1 {
+		t.Errorf("at first, %d requests count, want 1", got)
+	}
+	r.sendTo(workers, "c", "/v1.js", 1) // a lends it
+	r.sendTo(workers, "b", "/v1.js", 1)
+	if got := r.sendTo(workers, "b", "/v2.js", 1); got != 0 {
+		t.Error("the missing script still counts")
+	}
+}
+
+// Round-robin can give a worker the requests for the scripts of other workers' pages, but no page of its own.
+func TestBorrowedFilesDoNotCountAgainstAVersionThatGetsNoPages(t *testing.T) {
+	r := startProxy(t, nil)
+	workers := r.startVersions("v1", "v2")
+	loadPagesFrom := func(name string) (counted int) {
+		for range 10 {
+			r.sendTo(workers, name, "/page-v1-v2", 1)
+			counted += r.sendTo(workers, "b", "/v1.js", 1)
+		}
+		return counted
+	}
+	if got := loadPagesFrom("a"); got != 0 {
+		t.Errorf("while a gets all pages, %d requests count against b", got)
+	}
+	if got := loadPagesFrom("b"); got < 4 {
+		t.Errorf("b has lost the script of its own pages, but only %d requests count", got)
+	}
 }
 
 func TestLoanOfAnEarlierDeploymentExcusesNoMissingFile(t *testing.T) {

@@ -11,11 +11,16 @@ type fileHistory struct {
 	started     atomic.Int64 // when the run began; 0 if that was before this replica knew the worker
 	knownSince  atomic.Int64 // when this replica learned of the run
 	lastVisitor atomic.Int64 // when the worker last got a new session that was not a tester's
+	lastPage    atomic.Int64 // when it last got a visitor's request that was not for a file
 	supplier    atomic.Int64 // 1 + the Number of the worker that last lent a file to this one, or 0
 	lastLoan    atomic.Int64 // when that was
 
 	// excuses has, for each FileKind, how many more than firstExcuses of the worker's 404s may still be excused.
 	excuses [Image + 1]atomic.Int32
+	// pages counts, for each FileKind and up to minPages, the worker's pages since its first loan or last renamed file.
+	pages [Image + 1]atomic.Int32
+	// lastLoanToOlder is, for each FileKind, when the worker last lent a file to a worker that had started before it.
+	lastLoanToOlder [Image + 1]atomic.Int64
 
 	// Images are often data, such as avatars, so that there is no end to the missing ones. They must not use
 	// up the searches for scripts.
@@ -31,16 +36,37 @@ func (h *fileHistory) beginRun(isKnownWorker bool) {
 		h.started.Store(now)
 	}
 	h.lastVisitor.Store(0)
+	h.lastPage.Store(0)
 	h.supplier.Store(0)
 	for kind := range h.excuses {
 		h.excuses[kind].Store(0)
+		h.pages[kind].Store(0)
+		h.lastLoanToOlder[kind].Store(0)
 	}
 }
 
-// NoteVisitor records that the version of d.Node is public, if the request shows that.
+// NoteVisitor records that the version of d.Node is public and serves pages, as far as the request shows that.
 func (d *Decision) NoteVisitor(f *Request) {
-	if !d.hasSession && f.Now-d.Context.files.lastVisitor.Load() > int64(time.Second) && !d.isTester(f) {
-		d.Context.files.lastVisitor.Store(f.Now)
+	if d.hasSession {
+		return
+	}
+	h := &d.Context.files
+	if f.Now-h.lastVisitor.Load() > int64(time.Second) && !d.isTester(f) {
+		h.lastVisitor.Store(f.Now)
+	}
+	if f.Now-h.lastPage.Load() > int64(time.Second) && FileKindOf(f.Path.Match) == NoFile {
+		h.lastPage.Store(f.Now)
+	}
+	if d.Context.HasBorrowed() && FileKindOf(f.Path.Match) == NoFile {
+		h.countPage()
+	}
+}
+
+func (h *fileHistory) countPage() {
+	for kind := range h.pages {
+		if h.pages[kind].Load() < minPages {
+			h.pages[kind].Add(1)
+		}
 	}
 }
 
@@ -58,14 +84,56 @@ func (d *Decision) ExcusesMissingFile(kind FileKind) bool {
 	return !d.Sticky && d.assignment.trial == nil && d.Context.files.excuses[kind].Load() > -firstExcuses
 }
 
-// NoteLoan records that the worker of lender has supplied a file that c lacks.
-func (c *Context) NoteLoan(kind FileKind, lender *Decision, now int64) {
-	c.files.supplier.Store(lender.Node.Number + 1)
-	c.files.lastLoan.Store(now)
-	if excuses := &c.files.excuses[kind]; excuses.Load() > -firstExcuses {
-		excuses.Add(-1)
+// Only a version's own pages can bring that evidence, and round-robin can give all pages to one worker for a while,
+// as it does with four workers and four requests for each page.
+const (
+	minPages     = 2                      // that a worker must have served before the lack of evidence means anything
+	pageLoadTime = int64(3 * time.Second) // for which requests for files can belong to a page
+)
+
+// NoteLoan records that the worker of lender has supplied the file that the borrower lacks.
+func (l *Lenders) NoteLoan(kind FileKind, lender *Decision) {
+	h := &l.borrower.Context.files
+	h.supplier.Store(lender.Node.Number + 1)
+	h.lastLoan.Store(l.now)
+
+	lenderStart := startOf(lender.Node, lender.Context)
+	isExplained := !l.borrower.Sticky && (l.showPageOfOtherWorker(kind) || l.showRenamingAfter(kind, lenderStart))
+	if !isExplained && h.excuses[kind].Load() > -firstExcuses {
+		h.excuses[kind].Add(-1)
+		l.borrower.returnTurn() // or clients in lockstep could bring the worker this file again and again
 	}
+
 	lender.Context.NoteRenamedFile(kind)
+	if lenderStart > startOf(l.borrower.Node, l.borrower.Context) {
+		lender.Context.files.lastLoanToOlder[kind].Store(l.now)
+	}
+}
+
+// showPageOfOtherWorker reports whether another worker has just served a page, while the borrower has had too few
+// pages to show a renamed file.
+func (l *Lenders) showPageOfOtherWorker(kind FileKind) bool {
+	own := l.borrower.Context
+	if own.files.pages[kind].Load() >= minPages {
+		return false
+	}
+	for c := range l.all {
+		if c.context != own && l.now-c.context.files.lastPage.Load() < pageLoadTime {
+			return true
+		}
+	}
+	return false
+}
+
+// showRenamingAfter reports whether a version that has started after the given time has shown a renamed file during
+// the borrower's run. One worker usually lends all files of a new version, so its other workers get no evidence.
+func (l *Lenders) showRenamingAfter(kind FileKind, start int64) bool {
+	for c := range l.all {
+		if c.startedAt() > start && c.context.files.lastLoanToOlder[kind].Load() > l.borrower.Context.RunKnownSince() {
+			return true
+		}
+	}
+	return false
 }
 
 // HasBorrowed reports whether another worker has supplied a file that c lacks, since c started.
@@ -77,6 +145,7 @@ func (c *Context) RunKnownSince() int64 { return c.files.knownSince.Load() }
 // NoteRenamedFile records that the worker has served a file that another worker lacks.
 func (c *Context) NoteRenamedFile(kind FileKind) {
 	c.files.excuses[kind].Store(excusesAfterRenamed - firstExcuses)
+	c.files.pages[kind].Store(0)
 }
 
 // The limits on the load that missing files cause.

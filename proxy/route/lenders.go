@@ -103,12 +103,14 @@ func (l *Lenders) getsNewSessions(p *hostGroup, c *candidate) bool {
 	return c.status == enabled && c.node.class() == classUp && !e.isExcludedByCheck(c)
 }
 
-// startedAt returns the latest time at which the version of c can have changed, in Unix ns. The time of the
+func (c *candidate) startedAt() int64 { return startOf(c.node, c.context) }
+
+// startOf returns the latest time at which the version of c can have changed, in Unix ns. The time of the
 // registration is replicated, so a replica that has just started knows it too. A static worker does not register
 // again, but refuses connections while it restarts.
-func (c *candidate) startedAt() int64 {
-	at := max(c.context.files.started.Load(), c.node.Record().Since*int64(time.Millisecond))
-	if since := c.node.respondsSince(); !since.IsZero() {
+func startOf(n *Node, c *Context) int64 {
+	at := max(c.files.started.Load(), n.Record().Since*int64(time.Millisecond))
+	if since := n.respondsSince(); !since.IsZero() {
 		at = max(at, since.UnixNano())
 	}
 	return at

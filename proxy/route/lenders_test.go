@@ -211,8 +211,8 @@ func TestFruitlessSearchesRestrictLaterOnes(t *testing.T) {
 		want("without a deployment", Script, MaxLenders)
 		searchInVain(Script, 1)
 		want("without a deployment, after a missing script", Script, 0)
-		d, lenders := w.searchFromW1()
-		d.Context.NoteLoan(Image, new(lenders.DecideFor(w.table.Node("w2"))), time.Now().UnixNano())
+		_, lenders := w.searchFromW1()
+		lenders.NoteLoan(Image, new(lenders.DecideFor(w.table.Node("w2"))))
 		want("after a loan", Script, MaxLenders)
 	})
 }

@@ -100,6 +100,13 @@ func (u *cursorUpdate) commit(t *Table) {
 	}
 }
 
+// returnTurn moves the cursor back to the worker of d, which has had its turn.
+func (d *Decision) returnTurn() {
+	if u := d.cursorUpdate; u.key != 0 {
+		d.table.roundRobin.cursors.store(u.key, u.next-1)
+	}
+}
+
 // A cursorCache is a set-associative cache of cursors, which needs neither locks nor allocations. It
 // compares whole keys, because two sets of workers with one cursor would keep sending each other back to
 // their first worker. An eviction or a race only restarts a round.
