@@ -36,13 +36,14 @@ func (s *Server) loadResyncs() {
 	}
 	s.stopDisplaced(saved.Displaced)
 	s.savedResyncs = saved
-	s.forgotten = forgottenWorkers{saved.Workers, time.Now().Add(registrationPeriods * defaultPeriod)}
+	s.forgotten = forgottenWorkers{saved.Workers, saved.Paths, time.Now().Add(registrationPeriods * defaultPeriod)}
 }
 
 // forgottenWorkers are the workers whose local records the last restart has lost.
 type forgottenWorkers struct {
 	routes []fsm.JVMRoute
-	until  time.Time // the workers that still run have registered again by then
+	paths  []fsm.Path // of their contexts that the log lacks
+	until  time.Time  // the workers that still run have registered again by then
 }
 
 // LacksRegistrations reports whether a worker may have applications that this replica has forgotten in its
@@ -56,6 +57,30 @@ func (s *Server) LacksRegistrations() bool {
 		isIncomplete := n == nil || n.New // a worker's contexts follow its CONFIG
 		return isIncomplete || s.registrations.get(r).isRequested
 	})
+}
+
+// ForgottenPaths returns the paths of the contexts that this replica has forgotten in its restart, for as long as
+// it lacks registrations. The caller must not modify the result.
+func (s *Server) ForgottenPaths() []fsm.Path {
+	if len(s.forgotten.paths) == 0 || !s.LacksRegistrations() {
+		return nil
+	}
+	return s.forgotten.paths
+}
+
+// unstoredPaths returns the sorted paths of the contexts that a restart would forget, or that the last one has.
+func (s *Server) unstoredPaths() []fsm.Path {
+	paths := slices.Clone(s.ForgottenPaths())
+	for _, r := range s.registrations.routesThat((*registration).isLocal) {
+		stored := contextsOf(localstate.Live(s.cfg.State(), r))
+		for _, c := range contextsOf(localstate.Live(s.cfg.Local(), r)) {
+			if !slices.ContainsFunc(stored, func(x believedContext) bool { return x.path == c.path }) {
+				paths = append(paths, c.path)
+			}
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }
 
 // unconfirmedWorkers returns the sorted workers whose contexts might differ from the stored ones.
@@ -107,6 +132,7 @@ func (s *Server) saveResyncs() {
 		Workers:   s.unconfirmedWorkers(),
 		Deferred:  s.registrations.routesThat(func(x *registration) bool { return x.isDeferred }),
 		Displaced: s.findDisplaced(s.savedResyncs.Displaced),
+		Paths:     s.unstoredPaths(),
 	}
 	if content.Equal(s.savedResyncs) {
 		return

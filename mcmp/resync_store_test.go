@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -167,5 +168,24 @@ func TestRestartedReplicaLacksWhatAStoredWorkerHasDeployedWithoutQuorum(t *testi
 		if m.LacksRegistrations() {
 			m.t.Error("something is missing after the registration")
 		}
+	})
+}
+
+func TestRestartedReplicaKnowsThePathsThatItHasForgotten(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		want := func(when string, paths ...fsm.Path) {
+			if got := m.ForgottenPaths(); !slices.Equal(got, paths) {
+				m.t.Errorf("%s: got %q, want %q", when, got, paths)
+			}
+		}
+		m.reset("/blog", "/shop")
+		m.send("ENABLE-APP", "/", "&Alias=localhost&Context=/news")
+		want("before the restart")
+		m.restart()
+		want("after the restart", "/news")
+		m.restart()
+		want("after a second restart", "/news")
+		m.reset("/blog", "/shop")
+		want("after the registration")
 	})
 }

@@ -263,6 +263,20 @@ func TestIncompleteTableYields503(t *testing.T) {
 	r.get("/none").want(t, 503, msgTableNotLoaded)
 }
 
+func TestForgottenApplicationIsNotReplacedByTheRootApplication(t *testing.T) {
+	r := startProxy(t, func(c *Config) {
+		c.Learning = func() bool { return true }
+		c.ForgottenPaths = func() []fsm.Path { return []fsm.Path{"/", "/shop"} }
+	})
+	r.register("a", startWorker(t, serveVersion("/")))
+	for _, path := range []string{"/shop", "/shop/cart", "/shop;jsessionid=1.a"} {
+		r.get(path).want(t, 503, msgTableNotLoaded)
+	}
+	for _, path := range []string{"/", "/shopping", "/blog/shop"} {
+		r.get(path).want(t, 200, "script")
+	}
+}
+
 // A client that stalls in the middle of its body gets a response, and its connection is closed
 // whatever the status.
 func TestBodyNeverComes(t *testing.T) {

@@ -23,6 +23,7 @@ type Content struct {
 	Workers   []fsm.JVMRoute `json:"workers"`
 	Deferred  []fsm.JVMRoute `json:"deferred,omitempty"` // asked only on a connection that they keep open
 	Displaced []Displaced    `json:"displaced,omitempty"`
+	Paths     []fsm.Path     `json:"paths,omitempty"` // of the contexts that the workers have, but the log lacks
 }
 
 // Displaced is a stored context whose address now belongs to a worker without that application.
@@ -35,7 +36,8 @@ type Displaced struct {
 
 // Equal reports whether both have the same lists.
 func (c Content) Equal(other Content) bool {
-	return slices.Equal(c.Workers, other.Workers) && slices.Equal(c.Deferred, other.Deferred) && slices.Equal(c.Displaced, other.Displaced)
+	return slices.Equal(c.Workers, other.Workers) && slices.Equal(c.Deferred, other.Deferred) &&
+		slices.Equal(c.Displaced, other.Displaced) && slices.Equal(c.Paths, other.Paths)
 }
 
 // Read returns the content of the file in a data directory. A missing file counts as empty.

@@ -15,7 +15,7 @@ func TestReadReturnsTheLastList(t *testing.T) {
 	if err != nil || !got.Equal(Content{}) {
 		t.Errorf("without a file: %v, %v", got, err)
 	}
-	for _, want := range []Content{{Workers: []fsm.JVMRoute{"w1", `"w2"`}}, {Displaced: []Displaced{{"w1", 1, "localhost", "/"}}}, {}} {
+	for _, want := range []Content{{Workers: []fsm.JVMRoute{"w1", `"w2"`}}, {Displaced: []Displaced{{"w1", 1, "localhost", "/"}}}, {Paths: []fsm.Path{"/shop"}}, {}} {
 		if err := Write(dir, want); err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/allowdir"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy"
@@ -44,6 +45,7 @@ func (s *Server) openTraffic() error {
 		ControlPorts:      sync.OnceValue(s.controlPorts),
 		OnClosing:         func(list []proxy.Closing) { s.old.Send(handover.Message{Closings: list}) },
 		Learning:          func() bool { return !s.hasState.Load() || s.mcmp.LacksRegistrations() },
+		ForgottenPaths:    func() []fsm.Path { return s.mcmp.ForgottenPaths() },
 		Tuning:            localconfig.ProxyTuning(t, s.log),
 		WindowBudget:      windowBudget,
 		StrictWindows:     strictWindows,
