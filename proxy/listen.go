@@ -29,13 +29,12 @@ import (
 //   - It accepts until no connection has arrived for queueQuietTime, but for at most maxQueueDrain,
 //     because new clients may never stop arriving.
 //   - A client that has connected but not sent anything enters the queue late. If there can be such
-//     clients, accepting continues for maxDeferredAccept.
+//     clients, accepting continues for wire.MaxDeferral.
 //   - It then minimizes the backlog and accepts what the kernel reports as queued. The listener
 //     closes as soon as the queue is empty, or after another maxQueueDrain.
 const (
-	queueQuietTime    = 2 * time.Millisecond
-	maxDeferredAccept = 1100 * time.Millisecond
-	maxQueueDrain     = 1200 * time.Millisecond
+	queueQuietTime = 2 * time.Millisecond
+	maxQueueDrain  = 1200 * time.Millisecond
 )
 
 // acceptBackoff is the pause after a persistent accept error, such as running out of file
@@ -408,9 +407,9 @@ func onceAMinute(last *atomic.Int64) bool {
 // for that call.
 func (l *listener) continueDraining(quiet bool) bool {
 	if l.drainDeadline.IsZero() {
-		// Hurry reads the list of all sockets. That can take seconds, so the time limits start afterwards.
+		// Hurry reads the list of all sockets. That can take a second, so the time limits start afterwards.
 		if l.queue.Hurry() {
-			l.deferredUntil = time.Now().Add(maxDeferredAccept)
+			l.deferredUntil = time.Now().Add(wire.MaxDeferral)
 		}
 		l.drainDeadline = time.Now().Add(maxQueueDrain)
 	}

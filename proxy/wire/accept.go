@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// MaxDeferral is the longest time for which the kernel withholds a connection whose client has sent nothing.
+const MaxDeferral = 1100 * time.Millisecond
+
 // acceptFrom accepts a connection through package net.
 func acceptFrom(l net.Listener) (Socket, error) {
 	c, err := l.Accept()

@@ -91,20 +91,22 @@ func (a *Acceptor) Hurry() (silent bool) {
 	}
 	_ = rawControl(a.raw, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, 0) })
 	port := a.Addr().(*net.TCPAddr).Port
-	return hasHalfOpenConn("/proc/self/net/tcp", port) || hasHalfOpenConn("/proc/self/net/tcp6", port)
+	released := time.Now().Add(MaxDeferral)
+	return hasHalfOpenConn("/proc/self/net/tcp", port, released) || hasHalfOpenConn("/proc/self/net/tcp6", port, released)
 }
 
 // hasHalfOpenConn reports whether a /proc/net/tcp table lists a connection to port in the state
 // SYN_RECV (see proc_net_tcp.rst in the kernel documentation). Connections withheld by
-// TCP_DEFER_ACCEPT are in that state.
-func hasHalfOpenConn(table string, port int) bool {
+// TCP_DEFER_ACCEPT are in that state. Reading the table of a busy host can take many seconds, so the
+// search ends at the time at which the kernel has released them anyway.
+func hasHalfOpenConn(table string, port int, released time.Time) bool {
 	f, err := os.Open(table)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist) || !strings.HasSuffix(table, "6") // the tcp6 table is absent without IPv6
 	}
 	defer f.Close()
 	local := fmt.Sprintf(":%04X", port)
-	for lines := bufio.NewScanner(f); lines.Scan(); {
+	for lines := bufio.NewScanner(f); time.Now().Before(released) && lines.Scan(); {
 		if v := strings.Fields(lines.Text()); len(v) > 3 && v[3] == "03" && strings.HasSuffix(v[1], local) {
 			return true
 		}

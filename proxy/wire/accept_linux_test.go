@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -95,6 +96,19 @@ func TestSilentConnection(t *testing.T) {
 	speaks.Write([]byte("x"))
 	accept(silent)
 	accept(speaks)
+}
+
+func TestSearchForWithheldConnectionsEndsOnceTheyAreReleased(t *testing.T) {
+	table := filepath.Join(t.TempDir(), "tcp")
+	if err := os.WriteFile(table, []byte("0: 0100007F:1F90 0100007F:C350 03 00000000:00000000\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if !hasHalfOpenConn(table, 8080, time.Now().Add(time.Hour)) {
+		t.Error("the connection is not found")
+	}
+	if hasHalfOpenConn(table, 8080, time.Now()) {
+		t.Error("the search continues after the release")
+	}
 }
 
 func TestAcceptStopsOnDeadlineAndClose(t *testing.T) {
