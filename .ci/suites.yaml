@@ -160,7 +160,7 @@ suites:
       check $e2e/tomcat
 
   - name: smoke
-    description: Run jepsen-lite fault injection for about four minutes
+    description: Run jepsen-lite fault injection for about five minutes
     cores: 1.6
     run: |
       make build
@@ -178,8 +178,9 @@ suites:
     cores: 1.4
     run: |
       make build
-      # The short form injects two of the faults that smoke omits.
-      go run ./jepsen-lite run --features all ${SHORT:+--faults swap-sites,restart-in-cut-site --for 40s} --program $PROGRAM
+      # The short form injects five of the faults that smoke omits.
+      some=swap-sites,restart-in-cut-site,roll,rollout,stop-application
+      go run ./jepsen-lite run --features all ${SHORT:+--faults $some --for 3m} --program $PROGRAM
       go run ./jepsen-lite run --old $LAST_RELEASE --faults other-version --for 30s --program $PROGRAM
 
   - name: soak-faults

@@ -44,7 +44,7 @@ var slowFaults = []string{"rolling-restart", "change-alias", "cut-gossip", "disk
 	"join", "remove-leader", "more-voters", "crowd-zone", "other-version", "all-checks-fail", "failing-pages", "worker-errors", "bad-canary", "bad-roll", "bad-rollout", "neighbors", "outage", "outage-and-fault", "broken-pages",
 	"cut-site", "restart-in-cut-site", "cut-site-until-expiry", "new-worker-in-cut-site", "replace-worker", "duplicate-worker", "reconfigure-leaderless",
 	"swap-sites", "swap-sites-and-kill", dnsFault, "database-fails", "threads-hang", "storage-stalls", "cut-workers", "restart-in-place",
-	"stop-after-restart", "kill-after-restart", "kill-old-process", "stop-without-successor"}
+	"stop-after-restart", "kill-after-restart", "kill-old-process", "stop-without-successor", "roll", "rollout", "stop-application"}
 
 // Short returns the names of the faults that are fast enough to occur repeatedly in a run of a few
 // minutes.
