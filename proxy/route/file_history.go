@@ -99,9 +99,12 @@ func (l *Lenders) NoteLoan(kind FileKind, lender *Decision) {
 
 	lenderStart := startOf(lender.Node, lender.Context)
 	isExplained := !l.borrower.Sticky && (l.showPageOfOtherWorker(kind) || l.showRenamingAfter(kind, lenderStart))
-	if !isExplained && h.excuses[kind].Load() > -firstExcuses {
+	excuses := h.excuses[kind].Load()
+	if excuses <= 0 && excuses > -firstExcuses { // the worker has yet to show a renamed file
+		l.borrower.returnTurn() // or clients in lockstep could bring the worker only this file, and never a page
+	}
+	if !isExplained && excuses > -firstExcuses {
 		h.excuses[kind].Add(-1)
-		l.borrower.returnTurn() // or clients in lockstep could bring the worker this file again and again
 	}
 
 	lender.Context.NoteRenamedFile(kind)
@@ -125,11 +128,16 @@ func (l *Lenders) showPageOfOtherWorker(kind FileKind) bool {
 	return false
 }
 
-// showRenamingAfter reports whether a version that has started after the given time has shown a renamed file during
-// the borrower's run. One worker usually lends all files of a new version, so its other workers get no evidence.
+// renamingTime is how long one worker's renamed file speaks for the other workers of its version.
+const renamingTime = int64(time.Minute)
+
+// showRenamingAfter reports whether another worker, which has started after the given time, has recently shown a
+// renamed file. One worker usually lends all files of a new version, so its other workers get no evidence.
 func (l *Lenders) showRenamingAfter(kind FileKind, start int64) bool {
+	own := l.borrower.Context
+	since := max(own.RunKnownSince(), l.now-renamingTime)
 	for c := range l.all {
-		if c.startedAt() > start && c.context.files.lastLoanToOlder[kind].Load() > l.borrower.Context.RunKnownSince() {
+		if c.context != own && c.startedAt() > start && c.context.files.lastLoanToOlder[kind].Load() > since {
 			return true
 		}
 	}

@@ -100,9 +100,10 @@ func (u *cursorUpdate) commit(t *Table) {
 	}
 }
 
-// returnTurn moves the cursor back to the worker of d, which has had its turn.
+// returnTurn moves the cursor back to the worker of d, unless another request has taken a turn since.
 func (d *Decision) returnTurn() {
-	if u := d.cursorUpdate; u.key != 0 {
+	u := d.cursorUpdate
+	if u.key != 0 && d.table.roundRobin.cursors.load(u.key) == u.next {
 		d.table.roundRobin.cursors.store(u.key, u.next-1)
 	}
 }
