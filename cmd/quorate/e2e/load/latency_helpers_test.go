@@ -126,7 +126,11 @@ func (o *origin) trackConn(c net.Conn, s http.ConnState) {
 		default:
 		}
 	case http.StateClosed:
-		delete(o.conns, c)
+		select {
+		case <-o.listener.closed: // see lastConns
+		default:
+			delete(o.conns, c)
+		}
 	}
 }
 
@@ -139,8 +143,8 @@ func (o *origin) resetOnClose() {
 	}
 }
 
-// openConns returns the connections that are open now.
-func (o *origin) openConns() []net.Conn {
+// lastConns returns the connections that stop has closed, including any that arrived meanwhile.
+func (o *origin) lastConns() []net.Conn {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Collect(maps.Keys(o.conns))

@@ -106,14 +106,14 @@ func testRestartBetweenRequests(t *testing.T, p workerProtocol, times int) {
 			if n%2 == 1 {
 				o.resetOnClose()
 			}
-			open := o.openConns()
 			o.stop()
+			closed := o.lastConns()
 			// A POST that races with an RST may have reached the worker, so quorate responds with 502
 			// instead of retrying. This test is not about that race. The pause is for connections that
 			// were not accepted yet, and for systems that cannot confirm the arrival.
 			time.Sleep(time.Millisecond)
 			testenv.Eventually(t, "each FIN or RST has arrived", func() bool {
-				return !slices.ContainsFunc(open, faultnet.IsPeerConnected)
+				return !slices.ContainsFunc(closed, faultnet.IsPeerConnected)
 			})
 			connections += o.accepted.Load()
 			l, err := net.Listen("tcp", address)
