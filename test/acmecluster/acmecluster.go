@@ -108,7 +108,8 @@ func (c *Cluster) CheckServes(i int, want *x509.Certificate) {
 func (c *Cluster) AwaitError(text string) (cert api.Certificate) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the error "+text, func() error {
-		if cert = c.Status(0).Certificates[0]; !strings.Contains(cert.Error, text) {
+		cert = c.Status(0).Certificates[0]
+		if !strings.Contains(cert.Error, text) {
 			return fmt.Errorf("%+v", cert)
 		}
 		return nil
